@@ -11,7 +11,7 @@ extension Limits {
 
     package static let kerberosLogins = Limit(
         "logins by Kerberos that wait", 1_000, .connections,
-        beyond: "The server closes the connection, and the client reconnects.",
+        beyond: "The server does not answer, and the client reconnects.",
         reason: "Each has a token of up to 64 KiB, and one thread verifies them.")
 
     package static let keyFile = Limit(

@@ -76,7 +76,9 @@ struct Member: Sendable {
 
     /// - Parameter epoch: the leader's epoch; `nil` in read-only mode. The tree advances to the epoch's first zxid, so
     ///   that clients that have seen that zxid elsewhere can connect.
-    mutating func serve(as role: ServingRole, in epoch: Int64?, leaderConfirmsSessions: Bool = false) {
+    mutating func serve(
+        as role: ServingRole, in epoch: Int64?, leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false
+    ) {
         if let epoch {
             candidacy.served()
             server.metrics.beganServing(as: role, now: now)
@@ -84,7 +86,7 @@ struct Member: Sendable {
         }
         server.startServing(
             as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) },
-            leaderConfirmsSessions: leaderConfirmsSessions, at: moment)
+            leaderRevalidation: leaderRevalidation, isRelayed: isRelayed, at: moment)
         let (shown, time) = (membership.configuration, moment.wall.milliseconds)
         server.withTree {
             $0.installConfiguration(

@@ -38,6 +38,8 @@ package enum ConnectionEvent: Sendable {
     /// The client closed the connection before its first bytes were read, because it gave up while this server was
     /// stalled.
     case abandoned
+    /// The client will send nothing more, but may still read.
+    case inputEnded
     /// The connection's output buffer has drained.
     case drained
     /// The reply to a four-letter word from ``ServerAction/command(_:_:)``. The connection closes after it.

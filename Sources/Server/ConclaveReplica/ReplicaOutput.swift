@@ -79,6 +79,10 @@ package enum DropReason: Sendable, Equatable {
     case authenticationFailed
     case noSessionInTime
     case noLoginInTime
+    /// The client has yet to log in, and the session's timeout could not be restarted.
+    case notExtended(SessionID)
+    /// The client has closed its side of the connection, and its requests are answered.
+    case clientFinished
     case unknownOperation(Int32)
     case commandAnswered
     case outputLimit(Int)
@@ -109,6 +113,9 @@ extension DropReason: CustomStringConvertible {
         case .authenticationFailed: "authentication failed"
         case .noSessionInTime: "no connect request in time"
         case .noLoginInTime: "the client did not log in within its session timeout"
+        case .notExtended(let session):
+            "session \(session) is ending, or no client has logged in to it for two session timeouts"
+        case .clientFinished: "the client has closed the connection"
         case .unknownOperation(let code): "unknown operation \(code)"
         case .commandAnswered: "command answered"
         case .outputLimit(let limit): "slow client: more than \(limit) bytes of watch events are unread"

@@ -86,6 +86,7 @@ package struct ServerMachine: Sendable {
         case .drained: proceed(slot)
         case .closed: connections.remove(id)
         case .abandoned: connections.abandon(slot)
+        case .inputEnded: connections.endInput(slot)
         case .answered(let text): connections.answerCommand(text, slot)
         case .secured(let subject): authenticator.secured(slot, subject: subject, &connections)
         case .judged(let step):
@@ -153,9 +154,11 @@ package struct ServerMachine: Sendable {
 
     /// - Parameters:
     ///   - epochStart: the epoch's zxid with counter 0, which precedes the leader's first transaction.
-    ///   - leaderConfirmsSessions: on a learner, the flag from its leader's ``LeaderInfo``.
+    ///   - leaderRevalidation: on a learner, the level from its leader's ``LeaderInfo``.
+    ///   - isRelayed: whether this server is an observer that learns from a follower.
     mutating func startServing(
-        as role: ServingRole, epochStart: Zxid? = nil, leaderConfirmsSessions: Bool = false, at moment: Moment
+        as role: ServingRole, epochStart: Zxid? = nil, leaderRevalidation: RevalidationLevel = .plain,
+        isRelayed: Bool = false, at moment: Moment
     ) {
         advance(to: moment)
         if let epochStart { withTree { $0.beginEpoch(at: epochStart) } }
@@ -163,7 +166,8 @@ package struct ServerMachine: Sendable {
         pipeline.restart(authenticator.options, now: now)
         pipeline.leadsThrough = role == .leader ? .start : .distantFuture
         forwarder = RequestForwarder()
-        reader.confirmsPings = role.isPreparing || role.isLearning && leaderConfirmsSessions
+        reader.confirmsPings = role.isPreparing || role.isLearning && leaderRevalidation >= .confirmed
+        sessions.beforeLogin = ExtensionBeforeLogin(as: role, leader: leaderRevalidation, isRelayed: isRelayed)
         sessions.become(role, now: now, &pipeline)
         handshake.leaderFound(now: now)
     }
@@ -241,14 +245,20 @@ package struct ServerMachine: Sendable {
         }
     }
 
-    /// See ``SessionTracker/revalidate(_:by:timeoutMilliseconds:isPing:_:_:)``.
+    /// See ``SessionTracker/revalidate(_:by:timeoutMilliseconds:purpose:_:_:)``.
     mutating func revalidate(
-        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32, isPing: Bool = false,
-        at moment: Moment
+        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32,
+        purpose: RevalidationRequest.Purpose = .reconnect, at moment: Moment
     ) -> Bool {
         advance(to: moment)
         return sessions.revalidate(
-            session, by: place, timeoutMilliseconds: told, isPing: isPing, &connections, pipeline)
+            session, by: place, timeoutMilliseconds: told, purpose: purpose, &connections, pipeline)
+    }
+
+    /// See ``SessionTracker/renew(_:purpose:now:_:)``.
+    mutating func renew(_ session: SessionID, purpose: RevalidationRequest.Purpose, at moment: Moment) -> Bool {
+        advance(to: moment)
+        return sessions.renew(session, purpose: purpose, now: now, pipeline)
     }
 
     /// Keeps alive the sessions that a learner reports as active.
@@ -286,6 +296,7 @@ package struct ServerMachine: Sendable {
         defer { resumePaused() }
         switch forwarder.takeQuestion(about: session) {
         case .join(let id): begin(sessions.revalidated(session, on: id, isValid: isValid, &connections, &pipeline))
+        case .beforeLogin(let id): sessions.answerBeforeLogin(on: id, isExtended: isValid, &connections, &pipeline)
         // A ping's reply bypasses the reply order, because the leader may answer before earlier writes are committed.
         case .ping(let request) where isValid: if connections.isOpen(request) { connections.reply(to: request) }
         case .ping: connections.close(session: session, .sessionEnded(session))
@@ -318,7 +329,10 @@ package struct ServerMachine: Sendable {
 
     /// Works through the frames that a connection has sent, as far as limits allow.
     private mutating func process(_ slot: Int) {
-        defer { connections.endRun(slot) }
+        defer {
+            connections.endRun(slot)
+            connections.closeIfFinished(slot)
+        }
         while connections.mayProceed(slot, under: load)
             || !connections[slot].isReadingPaused && handshake.word(on: slot, connections) != nil
         {
@@ -333,7 +347,7 @@ package struct ServerMachine: Sendable {
                     resumeSession(request, on: slot)
                 }
             case .creating: return connections.pause(slot)
-            case .closing: return
+            case .command, .closing: return
             }
         }
         guard let session = connections.hold(slot, under: load) else { return }
@@ -350,23 +364,8 @@ package struct ServerMachine: Sendable {
     private mutating func resumeSession(_ request: ConnectRequest, on slot: Int) {
         switch authenticator.takeover(by: slot, announcesNoLogin: request.announcesNoLogin, &connections) {
         case .now: sessions.reattach(request, on: slot, &connections, &pipeline, &forwarder)
-        case .afterLogin: if sessions.lookUp(request, on: slot, &connections, &pipeline) { syncBeforeLogin(slot) }
+        case .afterLogin: sessions.extendBeforeLogin(request, on: slot, &connections, &pipeline, &forwarder)
         case .never: break
-        }
-    }
-
-    /// Brings this server up to date, so that it can tell whether a session exists. A revalidation would tell that too,
-    /// but it extends and moves the session. The sync names no session, so that no leader attributes it to one.
-    private mutating func syncBeforeLogin(_ slot: Int) {
-        let request = Request(
-            slot: slot, connection: connections[slot].id, session: .none, xid: 1, operation: .sync, received: now)
-        if role.isLearning {
-            var body = ByteWriter()
-            body.writePath(.root)
-            forwarder.forward(sync: request, .root, ByteReader(body.bytes), connections[slot].credentials.identities)
-        } else {
-            hasNewSyncs = true
-            if !pipeline.delays(sync: request, .root) { sessions.answerBeforeLogin(on: slot, &connections, &pipeline) }
         }
     }
 
@@ -375,7 +374,7 @@ package struct ServerMachine: Sendable {
         guard let (request, body, bytes) = RequestIntake.next(on: slot, of: session, in: pipeline.tree, &connections)
         else { return false }
         if request.operation != .auth, request.operation != .sasl, connections[slot].credentials.isAdmitted,
-            connections.isTouchDue(slot)
+            connections.isTouchDue(slot, isLearning: role.isLearning)
         {
             touch(session, timeoutMilliseconds: connections[slot].sessionTimeoutMilliseconds)
         }
@@ -426,7 +425,7 @@ package struct ServerMachine: Sendable {
             return connections.reply(to: request)
         }
         let timeout = connections[request.slot].sessionTimeoutMilliseconds
-        forwarder.ask(.ping(request), about: request.session, timeoutMilliseconds: timeout, isPing: true)
+        forwarder.ask(.ping(request), about: request.session, timeoutMilliseconds: timeout, purpose: .ping)
     }
 
     private mutating func write(_ request: Request, _ body: ByteReader) {
@@ -494,9 +493,7 @@ package struct ServerMachine: Sendable {
         }
         if pipeline.effects.isRecording { reader.notify(of: pipeline.effects.effects, at: proposal.zxid, &connections) }
         if let write { finish(write, with: proposal) }
-        if closes || write?.request.operation == .closeSession {
-            connections.close(session: session, .sessionEnded(session))
-        }
+        if closes || write?.request.operation == .closeSession { connections.close(ended: session) }
         if closes {
             sessions.closed(session)
             forwarder.forget(session)
@@ -522,9 +519,9 @@ package struct ServerMachine: Sendable {
 
     private mutating func finish(sync request: Request, _ path: NodePath) {
         connections.budget.answeredQueued()
-        // A sync without a session comes from `syncBeforeLogin`, and its client waits for a connect response.
-        if request.session == .none, connections.isOpen(request) {
-            return sessions.answerBeforeLogin(on: request.slot, &connections, &pipeline)
+        // A sync without a session follows a touch before a login, and its client waits for a connect response.
+        if request.session == .none {
+            return sessions.answerBeforeLogin(on: request.connection, isExtended: true, &connections, &pipeline)
         }
         guard connections.endWrite(request) else { return }
         connections.reply(to: request) { $0.writePath(path) }
@@ -533,5 +530,6 @@ package struct ServerMachine: Sendable {
 
     private mutating func readDeferred(_ slot: Int) {
         while let (request, body) = connections.nextDeferredRead(slot) { read(request, ByteReader(body)) }
+        connections.closeIfFinished(slot)
     }
 }

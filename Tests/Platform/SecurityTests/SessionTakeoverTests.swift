@@ -62,7 +62,7 @@ struct SessionTakeoverTests {
         return client
     }
 
-    @Test("A client that will not log in gets no connect response, which it would take for an extended session")
+    @Test("A client that will not log in gets no connect response")
     func noResponseWithoutLogin() async throws {
         try await withServers { servers, _ in
             let ports = servers.map(\.port)
@@ -105,10 +105,11 @@ struct SessionTakeoverTests {
     func expiry() async throws {
         try await withServers { servers, _ in
             let ports = servers.map(\.port)
-            let session = try await onOwnThread { try Self.logIn(port: ports[0], timeout: 4_000).session }
+            let session = try await onOwnThread { try Self.logIn(port: ports[0], timeout: 2_000).session }
             let hasExpired = try await comesTrue(polls: 300, every: .milliseconds(100)) {
                 try await onOwnThread {
-                    try ports.map { try Self.resume(session, port: $0).session.timeoutMilliseconds } == [0, 0, 0]
+                    // Shortly before the session expires, the servers close such connections without a response.
+                    ports.map { try? Self.resume(session, port: $0).session.timeoutMilliseconds } == [0, 0, 0]
                 }
             }
             #expect(hasExpired)

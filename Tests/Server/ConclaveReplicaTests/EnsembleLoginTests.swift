@@ -68,7 +68,7 @@ struct EnsembleLoginTests {
     }
 
     @Test(
-        "While clients without a login ask all servers for a session, its owner works and moves, and it expires on time",
+        "While clients without a login ask all servers for a session, its owner works and moves, and it expires within three timeouts",
         .aside, arguments: UInt64(0)..<16)
     func seeded(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
@@ -96,11 +96,11 @@ struct EnsembleLoginTests {
         scene.ring.advance(milliseconds: 2_000)
         let lastLogin = scene.ring.now
         _ = try scene.logIn(at: Scene.servers[random.index(below: 4)], .again(session))
-        for _ in 0..<50 where scene.ring.shows(1, at: 1) {
+        for _ in 0..<150 where scene.ring.shows(1, at: 1) {
             try scene.intrude(on: session, using: &random)
             scene.ring.advance(milliseconds: 100)
         }
-        #expect((4_000...4_700).contains(scene.ring.now.milliseconds(since: lastLogin)))
+        #expect((11_800...13_200).contains(scene.ring.now.milliseconds(since: lastLogin)))
         for server in Scene.servers {
             #expect(try scene.connect(to: server, .again(session)).1?.timeoutMilliseconds == 0)
         }
@@ -130,7 +130,7 @@ struct EnsembleLoginTests {
     }
 
     @Test(
-        "The last login reply, and the requests behind it, wait until a leader with a quorum has extended the session",
+        "The last login reply is sent at once, and the requests behind it wait until a leader has moved the session",
         arguments: [ServingRole.leader, .follower, .observer])
     func heldReply(role: ServingRole) throws {
         var scene = try Scene()
@@ -139,21 +139,39 @@ struct EnsembleLoginTests {
         scene.ring.silence(try scene.server(.leader))
         // The network takes no time, so a quorum may have confirmed the leader at this very instant.
         scene.ring.advance(milliseconds: 1)
-        #expect(try scene.perform(ClientRequest.login(on: client.id) + [.whoAmI], client) == [.ok])
+        #expect(try scene.perform(ClientRequest.login(on: client.id) + [.whoAmI], client) == [.ok, .ok])
         scene.ring.endSilence()
-        #expect(try scene.perform([], client) == [.ok, .ok])
+        #expect(try scene.perform([], client) == [.ok])
     }
 
     @Test(
-        "A login gets no last reply if its session has ended meanwhile",
+        "A connect response before the login waits until a leader with a quorum has restarted the timeout",
+        arguments: [ServingRole.leader, .follower, .observer], [false, true])
+    func restartsTimeout(role: ServingRole, isRelayed: Bool) throws {
+        var scene = try Scene(isRelayed: isRelayed)
+        let (owner, session) = try scene.logIn(at: 1)
+        #expect(try scene.perform([.create("/1", flags: 1)], owner) == [.ok])
+        scene.ring.advance(milliseconds: 3_500)
+        scene.ring.silence(try scene.server(.leader))
+        scene.ring.advance(milliseconds: 1)
+        let (client, early) = try scene.connect(to: scene.server(role), .again(session))
+        #expect(early == nil)
+        scene.ring.endSilence()
+        scene.ring.advance(milliseconds: 20)
+        #expect(try scene.ring.welcome(client.id) == session && scene.ring.closed[owner.id] == nil)
+        scene.ring.advance(milliseconds: 3_900)
+        #expect(scene.ring.shows(1, at: 1))
+    }
+
+    @Test(
+        "A connection that is logging in is closed when its session ends on another server",
         arguments: [ServingRole.leader, .follower, .observer])
     func endedDuringLogin(role: ServingRole) throws {
         var scene = try Scene()
         let (owner, session) = try scene.logIn(at: 1)
         let client = try scene.connect(to: scene.server(role), .again(session)).0
         #expect(try scene.perform([.closeSession], owner) == [.ok])
-        #expect(try scene.perform(ClientRequest.login(on: client.id), client) == [.ok])
-        #expect(scene.ring.closed[client.id] == .unknownSession(session.session))
+        #expect(scene.ring.closed[client.id] == .sessionEnded(session.session))
     }
 
     @Test("A local session that is being upgraded moves only after a login", arguments: [false, true])
@@ -164,7 +182,7 @@ struct EnsembleLoginTests {
         for server in Scene.servers { scene.ring.stopDisk(server) }
         #expect(try scene.perform([.create("/1", flags: 1)], owner) == [])
         let during = try scene.connect(to: owner.server, .again(session)).0
-        if logsIn { #expect(try scene.perform(ClientRequest.login(on: before.id), before) == [.ok]) }
+        if logsIn { #expect(try scene.perform(ClientRequest.login(on: before.id) + [.whoAmI], before) == [.ok, .ok]) }
         for server in Scene.servers { scene.ring.resumeDisk(server) }
         #expect(try scene.perform([], logsIn ? before : owner) == [.ok])
         #expect(try scene.ring.welcome(during.id) == session)

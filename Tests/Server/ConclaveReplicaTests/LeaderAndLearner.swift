@@ -38,11 +38,14 @@ struct LeaderAndLearner {
     }
 
     /// Both begin an epoch.
-    mutating func serve(as role: ServingRole, leaderConfirmsSessions: Bool = true) {
+    mutating func serve(
+        as role: ServingRole, leaderRevalidation: RevalidationLevel = .beforeLogin, isRelayed: Bool = false
+    ) {
         let start = Zxid(epoch: leader.machine.tree.lastProcessed.epoch + 1, counter: 0)
         leader.machine.startServing(as: .leader, epochStart: start, at: leader.moment)
         learner.machine.startServing(
-            as: role, epochStart: start, leaderConfirmsSessions: leaderConfirmsSessions, at: learner.moment)
+            as: role, epochStart: start, leaderRevalidation: leaderRevalidation, isRelayed: isRelayed,
+            at: learner.moment)
         leader.drain()
         learner.drain()
         settle()
@@ -55,6 +58,13 @@ struct LeaderAndLearner {
             for call in asked { take(call) }
             leader.drain()
             leader.sync()
+            // A sync is answered after the transactions that the leader had when it arrived.
+            defer {
+                for case .request(let request, _) in asked where request.operation == .sync {
+                    _ = learner.machine.syncAnswered(at: learner.moment)
+                    learner.drain()
+                }
+            }
             let transactions = leader.log.dropFirst(sent)
             sent = leader.log.count
             for transaction in transactions { learner.machine.enqueue(Proposal(transaction)) }
@@ -70,6 +80,8 @@ struct LeaderAndLearner {
     private mutating func take(_ call: LeaderCall) {
         calls.append(call)
         switch call {
+        case .touch(let touch): leader.machine.touched([touch], at: leader.moment)
+        case .request(let request, _) where request.operation == .sync: break
         case .request(var request, let identities):
             if request.operation == .createSession, let timeout = leaderLowersTimeoutsTo {
                 var body = ByteWriter()
@@ -79,9 +91,9 @@ struct LeaderAndLearner {
             }
             leader.machine.forwarded(
                 request, identities: identities, from: Self.place, at: leader.moment)
-        case .revalidate(let session, let timeout, let isPing):
+        case .revalidate(let session, let timeout, let purpose):
             let isValid = leader.machine.revalidate(
-                session, by: Self.place, timeoutMilliseconds: timeout, isPing: isPing, at: leader.moment)
+                session, by: Self.place, timeoutMilliseconds: timeout, purpose: purpose, at: leader.moment)
             learner.machine.revalidated(session, isValid: isValid, at: learner.moment)
         }
     }

@@ -268,7 +268,7 @@ struct LocalSessionTests {
         #expect(try pair.perform(Self.ephemeral, on: id).header.error == .ok)
         _ = pair.takeCalls()
         #expect(try pair.perform(.ping, on: id).header.error == .ok)
-        #expect(pair.takeCalls() == [.revalidate(session.session, timeoutMilliseconds: 10_000, isPing: true)])
+        #expect(pair.takeCalls() == [.revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .ping)])
         // The leader is told of what was heard, and of nothing later.
         pair.advance(milliseconds: 1_000)
         #expect(pair.learner.closed[id] == nil)
@@ -289,7 +289,7 @@ struct LocalSessionTests {
             case .reply(let ping)? = try pair.learner.next(id)
         else { return #expect(Bool(false)) }
         #expect(create.header.error == .ok && ping.header.xid == ReservedXid.ping)
-        #expect(pair.calls.last == .revalidate(session.session, timeoutMilliseconds: 10_000, isPing: true))
+        #expect(pair.calls.last == .revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .ping))
     }
 
     @Test("A client that comes back during the upgrade waits for its end")

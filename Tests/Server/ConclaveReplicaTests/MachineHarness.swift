@@ -103,9 +103,9 @@ struct MachineHarness {
     /// What a leader asks itself about sessions, when its quorum says at once that it leads.
     private mutating func confirmSessions() {
         for call in machine.takeLeaderCalls() {
-            guard case .revalidate(let session, let timeout, let isPing) = call else { continue }
+            guard case .revalidate(let session, let timeout, let purpose) = call else { continue }
             let isValid = machine.revalidate(
-                session, by: .here, timeoutMilliseconds: timeout, isPing: isPing, at: moment)
+                session, by: .here, timeoutMilliseconds: timeout, purpose: purpose, at: moment)
             machine.revalidated(session, isValid: isValid, at: moment)
         }
     }

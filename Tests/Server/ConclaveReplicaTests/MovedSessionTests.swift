@@ -14,7 +14,8 @@ import Testing
     private static func ask(_ pair: inout LeaderAndLearner, _ session: ConnectResponse, isPing: Bool = false) -> Bool {
         let moment = pair.leader.moment
         return pair.leader.machine.revalidate(
-            session.session, by: .learner(9), timeoutMilliseconds: session.timeoutMilliseconds, isPing: isPing,
+            session.session, by: .learner(9), timeoutMilliseconds: session.timeoutMilliseconds,
+            purpose: isPing ? .ping : .reconnect,
             at: moment)
     }
 
@@ -28,7 +29,7 @@ import Testing
         pair.learner.send(.ping, on: id, xid: ReservedXid.ping)
         pair.learner.send(Self.node, on: id)
         pair.settle()
-        #expect(pair.calls.contains(.revalidate(session.session, timeoutMilliseconds: 10_000, isPing: true)))
+        #expect(pair.calls.contains(.revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .ping)))
         #expect(pair.leader.log.allSatisfy { if case .create = $0.change { false } else { true } })
         #expect(pair.learner.closed[id] != nil)
         // Where the client is now its pings go on proving the session.

@@ -37,7 +37,7 @@ struct PingConfirmationTests {
     func learner(_ isConfirming: Bool) throws {
         var pair = LeaderAndLearner()
         for role in [ServingRole.follower, .observer] {
-            pair.serve(as: role, leaderConfirmsSessions: isConfirming)
+            pair.serve(as: role, leaderRevalidation: isConfirming ? .confirmed : .plain)
             let client = try pair.connect().id
             #expect(try Self.ask(&pair.learner, on: client).isGiven == isConfirming)
         }
@@ -48,7 +48,7 @@ struct PingConfirmationTests {
     @Test("A server without a leader confirms nothing")
     func readOnly() throws {
         var pair = LeaderAndLearner { $0.readOnlyMode = true }
-        pair.serve(as: .follower, leaderConfirmsSessions: true)
+        pair.serve(as: .follower)
         pair.learner.machine.stopServing(at: pair.learner.moment)
         pair.learner.machine.startServing(as: .readOnly, at: pair.learner.moment)
         let id = pair.learner.open()

@@ -91,7 +91,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "A client that has not logged in neither disturbs the owner nor delays the session's expiry",
+        "A client that has not logged in does not disturb the owner, and delays the session's expiry only within a bound",
         arguments: [[Scheme.sasl], [.x509], [.x509, .x509], [.x509, .sasl]], [false, true])
     func withoutLogin(schemes: [Scheme], isLocal: Bool) throws {
         for attempt in UnauthenticatedAttempt.allCases {
@@ -100,7 +100,8 @@ struct ResumeAfterLoginTests {
             try scene.make(attempt)
             let reply = try scene.server.perform(.create("/1"), on: scene.owner)
             #expect(reply.header.error == .ok && reply.events.count == 1, "\(attempt)")
-            for _ in 0..<11 {
+            // The timeout is 10 s and the tick 1 s. Without SASL no login can follow, so the session is never extended.
+            for _ in 0..<(schemes.contains(.sasl) ? 31 : 11) {
                 #expect(scene.isAlive && scene.server.closed[scene.owner] == nil, "\(attempt)")
                 try scene.make(attempt)
                 scene.pass(1_000)
@@ -143,33 +144,94 @@ struct ResumeAfterLoginTests {
         #expect(scene.isAlive)
     }
 
-    @Test(
-        "A login gets no last reply if its session has expired meanwhile, and the next attempt is told why",
-        arguments: [false, true])
-    func expiryDuringLogin(isLocal: Bool) throws {
+    @Test("A positive connect response before the login restarts the session's timeout", arguments: [false, true])
+    func responseRestartsTimeout(isLocal: Bool) throws {
         var scene = try Scene(isLocal: isLocal)
         scene.pass(9_000)
-        let id = try scene.resume().id
-        let login = try ClientRequest.login(on: id)
-        _ = try scene.server.perform(login[0], on: id)
-        scene.pass(2_000)
-        scene.server.send(login[1], on: id)
-        #expect(try scene.server.nextFrame(id) == nil)
-        #expect(scene.server.closed[id] == .unknownSession(scene.session.session))
+        let (id, response) = try scene.resume()
+        #expect(response == scene.session)
+        scene.pass(9_999)
+        #expect(scene.isAlive)
+        try scene.logIn(id)
+        #expect(try scene.server.perform(.ping, on: id).header.error == .ok)
+    }
+
+    @Test(
+        "Past the bound a connect request gets no response while the session lives, and a login renews the bound",
+        arguments: [false, true], [false, true])
+    func bound(isLocal: Bool, logsIn: Bool) throws {
+        var scene = try Scene(isLocal: isLocal)
+        for _ in 0..<20 {
+            scene.pass(1_000)
+            for _ in 0..<10 { #expect(try scene.resume().response == scene.session) }
+        }
+        if logsIn { try scene.logIn(scene.resume().id) }
+        scene.pass(1_000)
+        let (id, response) = try scene.resume()
+        #expect(scene.isAlive && response == (logsIn ? scene.session : nil))
+        #expect(scene.server.closed[id] == (logsIn ? nil : .notExtended(scene.session.session)))
+    }
+
+    @Test("A connection that is logging in is closed when its session ends", arguments: [false, true], [false, true])
+    func endDuringLogin(isLocal: Bool, isClosedByOwner: Bool) throws {
+        var scene = try Scene(isLocal: isLocal)
+        let waiting = try [scene.resume().id, scene.resume().id]
+        if isClosedByOwner {
+            scene.server.send(.closeSession, on: scene.owner)
+        } else {
+            _ = scene.server.machine.expire(scene.session.session, at: scene.server.moment)
+        }
+        scene.pass(0)
+        for id in waiting { #expect(scene.server.closed[id] == .sessionEnded(scene.session.session)) }
         #expect(try scene.resume().response?.timeoutMilliseconds == 0)
     }
 
-    @Test("A connection that does not log in is closed after its session timeout", arguments: [false, true])
+    @Test(
+        "Under a leader or relay of an earlier release or of Apache's, the response also restarts the timeout",
+        arguments: [RevalidationLevel.plain, .confirmed, .beforeLogin], [false, true])
+    func earlierLeader(level: RevalidationLevel, isRelayed: Bool) throws {
+        var pair = LeaderAndLearner {
+            $0.enforce()
+            $0.tickMilliseconds = 1_000
+        }
+        pair.serve(as: .observer, leaderRevalidation: level, isRelayed: isRelayed)
+        let (owner, session) = try pair.leader.connect()
+        for request in try ClientRequest.login(on: owner) { _ = try pair.leader.perform(request, on: owner) }
+        pair.advance(milliseconds: 9_000)
+        #expect(try pair.reattach(session).answer == session)
+        let moves = level == .plain || level == .confirmed && isRelayed
+        #expect((pair.leader.closed[owner] != nil) == moves)
+        let usesExtension = pair.calls.contains(
+            .revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .beforeLogin))
+        #expect(usesExtension == (level == .beforeLogin))
+        pair.advance(milliseconds: 9_999)
+        #expect(pair.leader.machine.tree.sessions[session.session] != nil)
+        pair.advance(milliseconds: 1_001)
+        #expect(try pair.reattach(session).answer?.timeoutMilliseconds == 0)
+    }
+
+    @Test("A connection that does not log in is closed after its session timeout and a tick", arguments: [false, true])
     func deadline(resumes: Bool) throws {
         var scene = try Scene()
         let id = try resumes ? scene.resume().id : scene.server.connect().id
-        scene.pass(9_999)
+        scene.pass(10_999)
         scene.server.send(.ping, on: scene.owner)
         scene.server.send(.sasl(token: []), on: id)
         #expect(scene.server.closed.isEmpty)
         #expect(scene.server.machine.nextDeadline == scene.server.now.advanced(byMilliseconds: 1))
         scene.pass(1)
         #expect(scene.server.closed == [id: .noLoginInTime])
+    }
+
+    @Test("A server with too many waiting Kerberos logins neither answers nor closes, so that kazoo tries again")
+    func busy() throws {
+        var scene = try Scene()
+        let id = try scene.resume().id
+        scene.server.send(.sasl(token: [1]), on: id)
+        scene.server.machine.handle(.judged(.busy), on: id, at: scene.server.moment)
+        scene.pass(10_000)
+        #expect(try scene.server.nextFrame(id) == nil && scene.server.closed.isEmpty)
+        #expect(scene.server.notes.contains { $0.level == .warning })
     }
 
     @Test("A wrong session password is refused before the login")

@@ -60,22 +60,22 @@ struct ReturningSessionTests {
         #expect(try ring.reply(second)?.error == .nodeExists)
     }
 
-    @Test("Later answers about a session wait behind a delayed one, others do not, and an ended session is not valid")
+    @Test("Later answers about a session wait behind a delayed one, and answers about other sessions do not")
     func order() {
         var answers = RevalidationReplies()
         let write = Zxid(epoch: 1, counter: 5)
         for (session, zxid): (Int64, Zxid?) in [(1, write), (1, nil), (2, nil), (3, write)] {
             let answer = RevalidationAnswer(session: SessionID(rawValue: session), isValid: true)
-            answers.append(.init(asked: .start, link: nil, answer: answer), behind: zxid)
+            answers.append(.init(asked: .start, link: nil, purpose: .reconnect, answer: answer), behind: zxid)
         }
         func given(at counter: UInt32) -> [String] {
-            answers.committed(through: Zxid(epoch: 1, counter: counter)) { $0.rawValue != 3 }
+            answers.committed(through: Zxid(epoch: 1, counter: counter))
             return AnyIterator { answers.next(followedAt: .start)?.answer }.map {
                 "\($0.session.rawValue) \($0.isValid)"
             }
         }
         #expect(given(at: 4) == ["2 true"])
-        #expect(given(at: 5) == ["1 true", "1 true", "3 false"])
+        #expect(given(at: 5) == ["1 true", "1 true", "3 true"])
         #expect(answers.isEmpty)
     }
 }

@@ -104,10 +104,8 @@ struct WriteBacklogTests {
         #expect(pings == 5)
     }
 
-    @Test(
-        "A standalone server answers a ping while a write waits for its disk, and reads ahead only up to a limit or a close",
-        arguments: [false, true])
-    func standalone(closes: Bool) throws {
+    @Test("A standalone server answers a ping while a write waits for its disk, and reads ahead only up to a limit")
+    func standalone() throws {
         var options = ServerOptions()
         (options.backPressure.outstandingLimit, options.backPressure.outstandingBytes) = (1, 16 * 20_000)
         var server = MachineHarness(options)
@@ -119,7 +117,7 @@ struct WriteBacklogTests {
         #expect(server.machine.connections.statistics.sent == sent)
         server.advance(milliseconds: 1)
         #expect(server.machine.connections.statistics.sent == sent + 1 && !server.paused.contains(client))
-        for request in closes ? [.closeSession] : long(3...3) { server.send(request, on: client) }
+        for request in long(3...3) { server.send(request, on: client) }
         #expect(server.paused.contains(client))
     }
 

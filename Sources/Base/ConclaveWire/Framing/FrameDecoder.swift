@@ -40,6 +40,13 @@ package struct FrameDecoder: Sendable {
     @inlinable
     package var pendingBytes: Int { buffer.count - next }
 
+    /// Whether a whole frame has arrived and has not been taken yet.
+    package var hasFrame: Bool {
+        var reader = ByteReader(buffer, in: next..<buffer.count)
+        guard let length = try? reader.readInt32() else { return false }
+        return Int(length) <= reader.remaining
+    }
+
     /// Appends received bytes. This invalidates all previously returned ranges.
     package mutating func append(_ bytes: Span<UInt8>) {
         compact()

@@ -60,33 +60,32 @@ package struct LearnerInfo: Equatable, Sendable {
 /// The payload of LEADERINFO, with which the leader proposes its new epoch. The epoch itself is in the packet's zxid.
 ///
 /// ```
-/// int protocolVersion | boolean confirmsSessions | int beatMilliseconds | claim
+/// int protocolVersion | byte revalidation | int beatMilliseconds | claim
 /// ```
 ///
 /// Only Conclave's leaders send the fields after the version, and Apache's learners ignore them.
 package struct LeaderInfo: Equatable, Sendable {
     package var protocolVersion: Int32
-    /// Whether this leader reports a session as alive only after a quorum has confirmed its leadership since the query
-    /// arrived.
-    package var confirmsSessions: Bool
+    /// Earlier releases read this byte as a boolean, and so take every higher level for `confirmed`.
+    package var revalidation: RevalidationLevel
     /// The longest interval between two PINGs from this leader, or 0 if it makes no such promise.
     package var beatMilliseconds: Int32
     /// The status of the leader's history id, or `nil` if the leader does not support history ids.
     package var history: HistoryClaim?
 
     package init(
-        protocolVersion: Int32 = LearnerInfo.protocolVersion, confirmsSessions: Bool = false,
+        protocolVersion: Int32 = LearnerInfo.protocolVersion, revalidation: RevalidationLevel = .plain,
         beatMilliseconds: Int32 = 0
     ) {
         self.beatMilliseconds = beatMilliseconds
         self.protocolVersion = protocolVersion
-        self.confirmsSessions = confirmsSessions
+        self.revalidation = revalidation
     }
 
     package init(_ data: [UInt8]?) throws(DecodingError) {
         var reader = ByteReader(data ?? [])
         protocolVersion = try reader.readInt32()
-        confirmsSessions = (try? reader.readBool()) ?? false
+        revalidation = RevalidationLevel(rawValue: (try? reader.readByte()) ?? 0) ?? .beforeLogin
         beatMilliseconds = max(0, (try? reader.readInt32()) ?? 0)
         history = try? HistoryClaim(from: &reader)
     }
@@ -96,7 +95,7 @@ package struct LeaderInfo: Equatable, Sendable {
         var writer = ByteWriter(capacity: 9)
         writer.writeInt32(protocolVersion)
         let hasBeat = beatMilliseconds > 0 || history != nil
-        if confirmsSessions || hasBeat { writer.writeBool(confirmsSessions) }
+        if revalidation != .plain || hasBeat { writer.writeByte(revalidation.rawValue) }
         if hasBeat { writer.writeInt32(beatMilliseconds) }
         history?.encode(into: &writer)
         return writer.bytes

@@ -12,7 +12,7 @@ struct EpochDiscovery: Sendable {
     private let wantsSnapshotIn: Int64?
     /// The leader's epoch; 0 before it is known.
     private(set) var epoch: Int64 = 0
-    private(set) var leaderConfirmsSessions = false
+    private(set) var leaderRevalidation = RevalidationLevel.plain
     private var leaderKnowsIDs = false
 
     init(accepted: Int64, current: Int64, wantsSnapshotIn: Int64?) {
@@ -23,7 +23,7 @@ struct EpochDiscovery: Sendable {
 
     /// Decides how to answer the epoch that the leader offers in LEADERINFO.
     mutating func offered(_ epoch: Int64, _ info: LeaderInfo, to role: EnsembleMember.Role) -> Answer {
-        (self.epoch, leaderConfirmsSessions, leaderKnowsIDs) = (epoch, info.confirmsSessions, info.history != nil)
+        (self.epoch, leaderRevalidation, leaderKnowsIDs) = (epoch, info.revalidation, info.history != nil)
         if epoch > acceptedEpoch { return .promise }
         // This leader or another may have counted the promise for this epoch already, so it must not count again.
         if epoch == acceptedEpoch { return .followWithoutPromise }

@@ -79,7 +79,7 @@ package enum LearnerAction: Equatable, Sendable {
     /// The oldest forwarded sync is complete. Earlier actions have committed everything that the leader had committed
     /// when the sync was forwarded.
     case syncAnswered
-    /// The leader's reply to ``LearnerMachine/revalidate(_:timeoutMilliseconds:isPing:)``, which says whether the
+    /// The leader's reply to ``LearnerMachine/revalidate(_:timeoutMilliseconds:purpose:)``, which says whether the
     /// session is alive.
     case revalidated(SessionID, Bool)
 

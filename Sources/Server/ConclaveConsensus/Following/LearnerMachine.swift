@@ -121,8 +121,8 @@ package struct LearnerMachine: Sendable {
     package var announced: EnsembleConfiguration? { membership.announced }
     /// The leader's epoch; 0 before it is known.
     package var epoch: Int64 { discovery.epoch }
-    /// Whether the leader checks with a quorum before it confirms that a session is alive; see ``LeaderInfo``.
-    package var leaderConfirmsSessions: Bool { discovery.leaderConfirmsSessions }
+    /// What the leader promises about its replies to revalidations; see ``LeaderInfo``.
+    package var leaderRevalidation: RevalidationLevel { discovery.leaderRevalidation }
     /// Clients can be served.
     package var isServing: Bool { phase == .serving }
     /// A connection is being dialled.
@@ -680,12 +680,12 @@ package struct LearnerMachine: Sendable {
         request.encode(identities: identities, into: &output)
     }
 
-    /// Asks the leader whether a reconnecting client's session is alive, and moves it to this server. With `isPing`, it
-    /// only asks whether the session is alive and still here. The call is ignored unless the learner serves.
-    package mutating func revalidate(_ session: SessionID, timeoutMilliseconds: Int32, isPing: Bool = false) {
+    /// Asks the leader to restart a session's timeout. The call is ignored unless the learner serves.
+    package mutating func revalidate(
+        _ session: SessionID, timeoutMilliseconds: Int32, purpose: RevalidationRequest.Purpose = .reconnect
+    ) {
         guard phase == .serving else { return }
-        let request = RevalidationRequest(
-            session: session, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing)
+        let request = RevalidationRequest(session: session, timeoutMilliseconds: timeoutMilliseconds, purpose: purpose)
         send(.revalidate, data: request.data)
     }
 

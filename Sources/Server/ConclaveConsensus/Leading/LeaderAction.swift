@@ -34,7 +34,7 @@ package enum LeaderAction: Equatable, Sendable {
     case forwarded(LinkID, ForwardedRequest, [Identity])
     /// A client has reconnected to a learner or pinged it. Check the session, and reply with
     /// ``LeaderMachine/answer(_:on:now:)``.
-    case revalidate(LinkID, SessionID, timeoutMilliseconds: Int32, isPing: Bool = false)
+    case revalidate(LinkID, SessionID, timeoutMilliseconds: Int32, purpose: RevalidationRequest.Purpose = .reconnect)
     /// A learner reports that these sessions were recently active.
     case touched(LinkID, [SessionTouch])
     /// A learner has caught up.

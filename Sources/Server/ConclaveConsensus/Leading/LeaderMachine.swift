@@ -59,8 +59,8 @@ package struct LeaderMachine: Sendable {
     private let started: Instant
     /// Whether this server is a follower that only relays its leader's commits to observers.
     private var isRelay = false
-    /// The flag that is sent to learners in ``LeaderInfo``. A relay passes on its leader's value.
-    private var confirmsSessions = true
+    /// The level that is sent to learners in ``LeaderInfo``. A relay passes on its leader's value.
+    private var revalidation = RevalidationLevel.beforeLogin
 
     private var actions: [LeaderAction] = []
     /// The array that was last handed to the caller. It alternates with `actions` to avoid allocations.
@@ -108,10 +108,10 @@ package struct LeaderMachine: Sendable {
     ///
     /// - Parameters:
     ///   - epoch: the epoch in which this server follows.
-    ///   - confirmsSessions: the flag from the leader's ``LeaderInfo``.
+    ///   - revalidation: the level from the leader's ``LeaderInfo``.
     ///   - lastZxid: the newest transaction that this server has applied, or the start of the epoch.
     package init(
-        relayingIn epoch: Int64, confirmsSessions: Bool, options: EnsembleOptions,
+        relayingIn epoch: Int64, revalidation: RevalidationLevel, options: EnsembleOptions,
         configuration: EnsembleConfiguration, lastZxid: Zxid, history: CommittedLog,
         naming: HistoryIDAgreement? = nil, now: Instant
     ) {
@@ -119,7 +119,7 @@ package struct LeaderMachine: Sendable {
             options: options, configuration: configuration, acceptedEpoch: epoch - 1, currentEpoch: epoch,
             lastZxid: lastZxid, history: history, naming: naming, now: now)
         isRelay = true
-        self.confirmsSessions = confirmsSessions
+        self.revalidation = revalidation
         self.epoch = epoch
         phase = .leading
         actions = []
@@ -216,7 +216,7 @@ package struct LeaderMachine: Sendable {
                 actions.append(
                     .revalidate(
                         learners[slot].link, request.session, timeoutMilliseconds: request.timeoutMilliseconds,
-                        isPing: request.isPing))
+                        purpose: request.purpose))
             default: drop(slot, .unexpected(packet.kind))
             }
         } catch {
@@ -319,7 +319,7 @@ package struct LeaderMachine: Sendable {
         }
         learners[slot].enter(.informed, now: now)
         var info = LeaderInfo(
-            confirmsSessions: confirmsSessions, beatMilliseconds: Int32(clamping: options.beatMilliseconds))
+            revalidation: revalidation, beatMilliseconds: Int32(clamping: options.beatMilliseconds))
         info.history = naming?.claim
         learners[slot].stream.send(QuorumPacket(.leaderInfo, zxid: epochStart, data: info.data).bytes, into: &actions)
     }

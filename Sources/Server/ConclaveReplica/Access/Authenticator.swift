@@ -97,10 +97,9 @@ struct Authenticator: Sendable {
     /// Decides when a connection may take over an existing session. A required certificate cannot be supplied later, so
     /// a connection that has no other way to authenticate is closed.
     mutating func takeover(by slot: Int, announcesNoLogin: Bool, _ connections: inout ConnectionTable) -> Takeover {
-        // Waiting for a digest would keep nobody out, because that scheme accepts any password. It would also be
-        // unsafe, because a client without SASL trusts its locks again as soon as it has the connect response.
+        // Waiting for a digest would keep nobody out, because that scheme accepts any password.
         if connections[slot].credentials.isAdmitted || options.access.requiredSchemes.contains(.digest) { return .now }
-        // For the same reason, a client that will not log in must get no response.
+        // A client that will not log in can never use the session, so it must not extend it.
         if options.access.requiredSchemes.contains(.sasl), !announcesNoLogin { return .afterLogin }
         turnAway(slot, missingIdentity, &connections)
         return .never
@@ -193,8 +192,9 @@ struct Authenticator: Sendable {
             reply(to: request, token, &connections)
         case .accepted(let user): logIn(request, as: user, nil, &connections)
         case .failed(let reason), .outage(let reason): failLogin(request, reason, &connections)
-        // Close without an authentication error, which would end the client's session. The client then reconnects.
-        case .busy: connections.close(slot, .badRequest("too many pending logins"))
+        // Stay silent, so that the client times out and reconnects. Every client takes an error for wrong credentials,
+        // and kazoo takes a closed connection for them too.
+        case .busy: refused(slot, "too many Kerberos logins are waiting", &connections)
         }
     }
 
@@ -209,7 +209,6 @@ struct Authenticator: Sendable {
         guard grant(options.access.identities(.sasl, user), request.slot, &connections) else {
             return failLogin(request, tooManyIdentities, &connections)
         }
-        if connections[request.slot].isLoggingIn { return connections.holdLoginReply(to: request, token: token) }
         reply(to: request, token, &connections)
     }
 

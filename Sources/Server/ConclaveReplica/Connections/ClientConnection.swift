@@ -15,6 +15,8 @@ struct ClientConnection: Sendable {
     enum Phase: Sendable, Equatable {
         /// The connection is new. A connect request or a four-letter word must arrive before the deadline.
         case fresh(deadline: Instant)
+        /// The client has sent a four-letter word, and waits for the answer. Nothing more is read.
+        case command
         /// The session is being created, looked up or moved to this server. Nothing is read meanwhile.
         case creating(SessionID)
         /// The client has its connect response, but gets the session only after a SASL login; see ``PendingLogin``.
@@ -50,8 +52,10 @@ struct ClientConnection: Sendable {
     var isReadingPaused = false
     var isQueuedForResume = false
     var isDirty = false
-    /// Whether the client had already closed the connection when its first bytes were read.
+    /// Whether the client is known to have closed its side of the connection, although input may still be unread.
     var isAbandoned = false
+    /// Whether all input has been read, up to the end of the stream.
+    var hasInputEnded = false
     /// How many received bytes the request throttle is holding, and since when.
     var throttled = (bytes: 0, since: Instant.start)
     /// Whether the client's handshake has the read-only byte, which old clients lack.
@@ -65,6 +69,9 @@ struct ClientConnection: Sendable {
 
     var isLoggingIn: Bool { if case .loggingIn = phase { true } else { false } }
 
+    /// Whether everything that the client has sent so far is answered.
+    var isFinished: Bool { phase != .command && order.outstanding == 0 && !decoder.hasFrame }
+
     /// While a mebibyte of replies waits for the client, no more of its requests are processed.
     @inline(__always) var hasRoomForReplies: Bool { output.count < 1 << 20 }
 
@@ -72,7 +79,7 @@ struct ClientConnection: Sendable {
     /// for the next turn.
     var getsPingsEarly: Bool {
         guard case .established = phase else { return false }
-        return credentials.isAdmitted && delay != .untilTurn && hasRoomForReplies && !pings.hasSeenClose
+        return credentials.isAdmitted && delay != .untilTurn && hasRoomForReplies
     }
 
     /// A standalone server answers pings in order, as Apache's does, but lets none wait longer than this for a slow
@@ -91,7 +98,7 @@ struct ClientConnection: Sendable {
     var session: SessionID? {
         switch phase {
         case .established(let session), .creating(let session), .loggingIn(let session): session
-        case .fresh, .closing: nil
+        case .fresh, .command, .closing: nil
         }
     }
 }

@@ -24,8 +24,7 @@ struct ConnectionTable: Sendable {
     private var slotOfSession: [SessionID: Int] = [:]
     private var freeSlots: [Int] = []
     private var freshCount = 0
-    /// The required logins that are not complete yet, by slot.
-    private var logins: [Int: PendingLogin] = [:]
+    private var logins = PendingLogins()
     private var pingsDue = Instant.distantFuture
     private var paused = RingBuffer<ConnectionID>()
     private var dirty: [(slot: Int, id: ConnectionID)] = []
@@ -94,6 +93,24 @@ struct ConnectionTable: Sendable {
         if let slot = slotOfSession[session] { close(slot, reason) }
     }
 
+    /// Closes the connection of a session that has ended, and those that were told that it is alive and are logging in.
+    mutating func close(ended session: SessionID) {
+        close(session: session, .sessionEnded(session))
+        for slot in logins.slots(resuming: session) { close(slot, .sessionEnded(session)) }
+    }
+
+    /// Handles the end of a connection's input. The requests that have arrived are still performed and answered.
+    mutating func endInput(_ slot: Int) {
+        (slots[slot].hasInputEnded, slots[slot].isAbandoned) = (true, true)
+        closeIfFinished(slot)
+    }
+
+    /// Closes a connection whose client sends no more, once all of its requests are answered.
+    @inline(__always)
+    mutating func closeIfFinished(_ slot: Int) {
+        if slots[slot].hasInputEnded, slots[slot].isFinished { close(slot, .clientFinished) }
+    }
+
     /// Closes all connections that have a session or are waiting for one.
     mutating func closeSessions(_ reason: DropReason) {
         for slot in slots.indices where slots[slot].session != nil { close(slot, reason) }
@@ -108,15 +125,11 @@ struct ConnectionTable: Sendable {
 
     /// Closes the connections that have not sent a connect request, or completed a required login, in time.
     mutating func closeSilent() {
-        if !logins.isEmpty { closeLateLogins() }
+        if !logins.isEmpty { for slot in logins.slots(lateAt: now) { close(slot, .noLoginInTime) } }
         guard freshCount > 0 else { return }
         for slot in slots.indices {
             if case .fresh(let deadline) = slots[slot].phase, deadline <= now { close(slot, .noSessionInTime) }
         }
-    }
-
-    private mutating func closeLateLogins() {
-        for slot in logins.filter({ $0.value.deadline <= now }).keys.sorted() { close(slot, .noLoginInTime) }
     }
 
     /// Frees the slot of a connection whose socket has closed.
@@ -142,10 +155,10 @@ struct ConnectionTable: Sendable {
         case .fresh: freshCount += 1
         case .creating: statistics.unanswered += 1
         case .established(let session): slotOfSession[session] = slot
-        case .loggingIn: break
+        case .command, .loggingIn: break
         case .closing:
             watches.removeAll(of: slots[slot].id.rawValue)
-            if !logins.isEmpty { logins[slot] = nil }
+            logins.end(slot)
         }
     }
 
@@ -155,8 +168,8 @@ struct ConnectionTable: Sendable {
 
     /// Asks the driver to answer a four-letter word, and stops reading from the connection.
     mutating func takeCommand(_ word: String, _ slot: Int) {
-        enter(.fresh(deadline: .distantFuture), slot)
-        pause(slot)
+        enter(.command, slot)
+        setReading(false, slot)
         count(.error, slot)
         actions.append(.command(word, slots[slot].id))
     }
@@ -191,51 +204,45 @@ struct ConnectionTable: Sendable {
         setTimeout(timeoutMilliseconds, slot)
     }
 
-    /// Sends the connect response, but leaves the session with its current connection.
+    /// Sends the connect response, but leaves the session with its current connection. The session's timeout must have
+    /// been restarted.
     mutating func awaitLogin(_ session: SessionID, timeoutMilliseconds: Int32, isReadOnly: Bool, _ slot: Int) {
         enter(.loggingIn(session), slot)
         setTimeout(timeoutMilliseconds, slot)
+        logins.resumed(session, timeoutMilliseconds: timeoutMilliseconds, slot)
         respond(with: session, isReadOnly: isReadOnly, slot)
     }
 
-    /// Keeps the last reply of a successful login until the session is established on the connection.
-    mutating func holdLoginReply(to request: Request, token: [UInt8]?) {
-        let timeout = slots[request.slot].sessionTimeoutMilliseconds
-        logins[request.slot]?.reply = PendingLogin.Reply(request: request, token: token, timeoutMilliseconds: timeout)
-    }
-
     /// Cancels the login deadline of a connection that has authenticated, unless it still has to get its session.
-    mutating func admitted(_ slot: Int) { if !slots[slot].isLoggingIn { logins[slot] = nil } }
+    mutating func admitted(_ slot: Int) { if logins[slot]?.resumed == nil { logins.end(slot) } }
 
-    /// Closes the session's previous connection, and sends the connect response or the login reply that was held.
+    /// Closes the session's previous connection, and sends the connect response unless the client has it already.
     mutating func establish(_ session: SessionID, timeoutMilliseconds: Int32, isReadOnly: Bool, _ slot: Int) {
-        let held = logins.isEmpty ? nil : logins.removeValue(forKey: slot)?.reply
-        if let held, held.timeoutMilliseconds > timeoutMilliseconds {
+        let told = logins.isEmpty ? nil : logins[slot]?.resumed?.timeoutMilliseconds
+        logins.end(slot)
+        if let told, told > timeoutMilliseconds {
             return close(slot, .timeoutLowered(session, milliseconds: timeoutMilliseconds))
         }
         close(session: session, .sessionMoved(session))
         enter(.established(session), slot)
         setTimeout(timeoutMilliseconds, slot)
-        guard let held else { return respond(with: session, isReadOnly: isReadOnly, slot) }
-        reply(to: held.request, zxid: .zero) { $0.writeBuffer(held.token) }
+        if told == nil { respond(with: session, isReadOnly: isReadOnly, slot) }
     }
 
-    /// Tells the client that its session is gone.
-    ///
-    /// If the session ended during the login, the client learns that from its next connect response. It would take an
-    /// error in the login reply to mean that its credentials are wrong, and stop for good.
+    /// Tells the client that its session is gone. A client that has had its connect response learns that from the next.
     mutating func deny(_ session: SessionID, isReadOnly: Bool, _ slot: Int) {
-        if logins[slot]?.reply == nil {
+        if logins[slot]?.resumed == nil {
             respond(.sessionGone(readOnly: slots[slot].handshakeHasReadOnly ? isReadOnly : nil), slot)
         }
         close(slot, .unknownSession(session))
     }
 
-    /// Sets the session timeout, which also limits the time that a required login may take.
+    /// Sets the session timeout. A required login may take as long as a silent session can live on Apache's servers, so
+    /// that kazoo gives up on a slow login before the server closes the connection.
     private mutating func setTimeout(_ milliseconds: Int32, _ slot: Int) {
         slots[slot].sessionTimeoutMilliseconds = milliseconds
         guard !slots[slot].credentials.isAdmitted else { return }
-        logins[slot] = PendingLogin(deadline: now.advanced(byMilliseconds: Int64(milliseconds)))
+        logins.begin(slot, deadline: now.advanced(byMilliseconds: Int64(milliseconds) + options.tickMilliseconds))
     }
 
     private mutating func respond(with session: SessionID, isReadOnly: Bool, _ slot: Int) {
@@ -284,13 +291,13 @@ struct ConnectionTable: Sendable {
     /// Whether a request now would move the session's expiry, which happens once per tick because sessions expire on
     /// tick boundaries.
     ///
-    /// A session that another server negotiated may be shorter than two of this server's ticks. It is then due every
-    /// millisecond.
+    /// A touch is due every millisecond on a learner, because its leader's ticks begin at other moments than its own.
+    /// That also holds for a session that another server negotiated to be shorter than two of this server's ticks.
     @inline(__always)
-    mutating func isTouchDue(_ slot: Int) -> Bool {
+    mutating func isTouchDue(_ slot: Int, isLearning: Bool = false) -> Bool {
         guard now >= slots[slot].touchedUntil else { return false }
         let timeout = Int64(slots[slot].sessionTimeoutMilliseconds)
-        let width = timeout < 2 * options.tickMilliseconds ? 1 : max(1, options.tickMilliseconds)
+        let width = isLearning || timeout < 2 * options.tickMilliseconds ? 1 : max(1, options.tickMilliseconds)
         slots[slot].touchedUntil = Instant(milliseconds: ((now.milliseconds + timeout) / width + 1) * width - timeout)
         return true
     }
@@ -360,7 +367,12 @@ struct ConnectionTable: Sendable {
     // MARK: Replies and events
 
     mutating func fail(_ request: Request, _ code: ZooKeeperError.Code, _ size: SizeRefusal? = nil) {
-        reply(to: request, code) { size?.encode(into: &$0) }
+        reply(to: request, code) {
+            // The C client's `zoo_multi` ignores the header's error and reads a list of results, so it gets one for the
+            // refusals that Apache's servers never send. Without the list it aborts, or reports success.
+            if request.operation == .multi, size != nil || code == .invalidACL { $0.writeMultiResults([.failed(code)]) }
+            size?.encode(into: &$0)
+        }
     }
 
     /// Writes a reply at once. If its body throws or is too long, a `marshallingError` takes its place.
@@ -447,10 +459,7 @@ struct ConnectionTable: Sendable {
         return slots[slot].getsPingsEarly ? slots[slot].session : nil
     }
 
-    mutating func nextHeldPing(_ slot: Int) -> RequestHeader? {
-        defer { if slots[slot].pings.hasSeenClose { pause(slot) } }
-        return slots[slot].nextHeldPing()
-    }
+    mutating func nextHeldPing(_ slot: Int) -> RequestHeader? { slots[slot].nextHeldPing() }
 
     @inline(__always)
     mutating func hasAnswered(_ header: RequestHeader, _ slot: Int) -> Bool { slots[slot].pings.hasFound(header) }
@@ -511,7 +520,7 @@ struct ConnectionTable: Sendable {
     /// Resumes the connection that was paused first if it may proceed, and else sends it to the back of the queue.
     mutating func resumeOldest(under load: ServerLoad) -> Int? {
         guard let id = paused.popFirst(), let slot = slotOfID[id] else { return nil }
-        let waits = slots[slot].isHeld && !slots[slot].isClosing
+        let waits = slots[slot].isHeld && !slots[slot].isClosing && slots[slot].phase != .command
         let isCreating = if case .creating = slots[slot].phase { true } else { false }
         if waits, isCreating || !mayProceed(slot, under: load) {
             paused.append(id)

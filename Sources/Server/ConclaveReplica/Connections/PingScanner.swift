@@ -11,9 +11,6 @@ struct PingScanner: Sendable {
     private var unscannedBytes = 0
     /// How many of the pings in the input have been found already.
     private var foundCount = 0
-    /// The client has asked to close its session. Reading on could find the end of the stream, which would discard the
-    /// held requests together with that one, and leave the client's locks until its session expires.
-    private(set) var hasSeenClose = false
 
     @inline(__always)
     mutating func received(byteCount: Int) { unscannedBytes &+= byteCount }
@@ -27,7 +24,6 @@ struct PingScanner: Sendable {
             let header = try? RequestHeader(from: &reader), (try? reader.skip(length - RequestHeader.byteCount)) != nil
         {
             unscannedBytes = reader.remaining
-            if header.operation == .closeSession { hasSeenClose = true }
             guard Self.isPingOrHeartbeat(header) else { continue }
             foundCount += 1
             return header

@@ -50,6 +50,7 @@ package struct ServerStatistics: Sendable {
 
     mutating func dropped(_ reason: DropReason) {
         switch reason {
+        case .clientFinished: lostConnections += 1
         case .noSessionInTime: silentConnections += 1
         case .tooManyConnect, .sessionLimit: rejectedConnections += 1
         default: break

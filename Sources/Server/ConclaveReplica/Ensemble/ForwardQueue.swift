@@ -72,9 +72,9 @@ struct ForwardQueue: Sendable {
     }
 
     private func mayOvertake(_ call: LeaderCall) -> Bool {
-        guard case .revalidate(let session, _, let isPing) = call else { return false }
+        guard case .revalidate(let session, _, let purpose) = call else { return false }
         guard let ahead = waitingOf[session] else { return true }
-        return isPing && ahead.questions == 0
+        return purpose != .reconnect && ahead.questions == 0
     }
 
     private mutating func count(_ call: LeaderCall, by change: Int) {
@@ -83,6 +83,7 @@ struct ForwardQueue: Sendable {
             // Count createSession like a revalidation, so that a ping cannot overtake the creation of its session.
             case .request(let request, _): (request.session, request.operation == .createSession)
             case .revalidate(let session, _, _): (session, true)
+            case .touch(let touch): (touch.session, false)
             }
         let (calls, questions) = waitingOf[session] ?? (0, 0)
         waitingOf[session] = calls + change == 0 ? nil : (calls + change, questions + (isQuestion ? change : 0))

@@ -4,8 +4,10 @@ import ConclaveWire
 /// A request from a learner to its leader. A leader also uses it internally to revalidate its own clients' sessions.
 package enum LeaderCall: Equatable, Sendable {
     case request(ForwardedRequest, [Identity])
-    /// Asks whether the session is alive and may be served by this server.
-    case revalidate(SessionID, timeoutMilliseconds: Int32, isPing: Bool = false)
+    /// Asks the leader to restart a session's timeout, and to say whether it has.
+    case revalidate(SessionID, timeoutMilliseconds: Int32, purpose: RevalidationRequest.Purpose = .reconnect)
+    /// Reports a session as active at once, ahead of the calls that follow.
+    case touch(SessionTouch)
 
     /// A copy that does not retain the receive buffer, for a call that is queued; see ``SharedBytes/detached``.
     var detached: LeaderCall {
@@ -27,6 +29,8 @@ struct RequestForwarder: Sendable {
     enum Question: Sendable {
         /// A client has reconnected to this server with the session.
         case join(ConnectionID)
+        /// A client has asked for the session, and has yet to log in.
+        case beforeLogin(ConnectionID)
         /// A client has sent a ping. It trusts its session while pings are answered, and only the leader expires
         /// sessions. An Apache leader accepts this request too, but answers even if it has been deposed without
         /// noticing.
@@ -100,11 +104,24 @@ struct RequestForwarder: Sendable {
         calls.append(.request(request, identities))
     }
 
-    mutating func ask(_ question: Question, about session: SessionID, timeoutMilliseconds: Int32, isPing: Bool) {
+    mutating func ask(
+        _ question: Question, about session: SessionID, timeoutMilliseconds: Int32, purpose: RevalidationRequest.Purpose
+    ) {
         if case .join = question { forget(session) }
         if case .ping = question { (count, pingCount) = (count + 1, pingCount + 1) }
         questions[session, default: RingBuffer()].append(question)
-        calls.append(.revalidate(session, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing))
+        calls.append(.revalidate(session, timeoutMilliseconds: timeoutMilliseconds, purpose: purpose))
+    }
+
+    /// Reports a session as active and syncs. If the session still exists after the sync, the leader has restarted its
+    /// timeout. The sync names no session, so that the leader does not move the session here.
+    mutating func touch(_ touch: SessionTouch, thenSyncFor connection: ClientConnection, slot: Int, now: Instant) {
+        calls.append(.touch(touch))
+        var body = ByteWriter()
+        body.writePath(.root)
+        let sync = Request(
+            slot: slot, connection: connection.id, session: .none, xid: 1, operation: .sync, received: now)
+        forward(sync: sync, .root, ByteReader(body.bytes), connection.credentials.identities)
     }
 
     mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32) { touched[session] = timeoutMilliseconds }
@@ -154,10 +171,11 @@ struct RequestForwarder: Sendable {
             default: if observers[request.session] != observer { request = .refused(request) }
             }
             calls.append(.request(request, identities))
-        case .revalidate(let session, let timeout, let isPing):
-            if !isPing { move(session, to: observer, &connections) }
-            let question = Question.observer(observer, isHere: observers[session] == observer)
-            ask(question, about: session, timeoutMilliseconds: timeout, isPing: isPing)
+        case .revalidate(let session, let timeout, let purpose):
+            if purpose == .reconnect { move(session, to: observer, &connections) }
+            let isHere = purpose == .beforeLogin || observers[session] == observer
+            ask(.observer(observer, isHere: isHere), about: session, timeoutMilliseconds: timeout, purpose: purpose)
+        case .touch: calls.append(call)
         }
     }
 

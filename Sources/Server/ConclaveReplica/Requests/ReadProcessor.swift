@@ -185,7 +185,13 @@ struct ReadProcessor: Sendable {
             for event in missed where maySee(event.acl, identities) {
                 connections.sendEvent(event.kind, event.path, zxid: WatcherEvent.unknownZxid, request.slot)
             }
-            guard isComplete else { throw Refusal(.systemError) }
+            guard isComplete else {
+                // The Java client, the C client and go-zookeeper would ignore an error, and go on without their watches.
+                let peer = connections[request.slot].peer
+                connections.log(.warning, "refused \(peer): its watches exceed the limits on watches", .requestRefused)
+                connections.fail(request, .systemError)
+                return connections.close(request.slot, .badRequest("more watches than the limits allow"))
+            }
         default: throw Refusal(.marshallingError)
         }
         connections.reply(to: request)

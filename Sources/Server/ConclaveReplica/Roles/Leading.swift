@@ -111,9 +111,9 @@ struct Leading: Sendable {
             hub.machine.sync(on: link, behind: member.server.pipeline.preparer.lastZxid, now: member.now)
         case .forwarded(let link, let request, let identities):
             member.server.forwarded(request, identities: identities, from: .learner(link.rawValue), at: member.moment)
-        case .revalidate(let link, let session, let timeout, let isPing):
-            if !isPing { member.server.metrics.revalidations += 1 }
-            revalidate(session, of: link, timeoutMilliseconds: timeout, isPing: isPing, &member)
+        case .revalidate(let link, let session, let timeout, let purpose):
+            if purpose == .reconnect { member.server.metrics.revalidations += 1 }
+            revalidate(session, of: link, timeoutMilliseconds: timeout, purpose: purpose, &member)
         case .saveAcceptedEpoch(let epoch): member.storage.add(.saveAcceptedEpoch(epoch))
         case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: hub.machine.naming?.trail)
         case .saveClaim(let claim): member.updateLineage { $0.claim = claim }
@@ -158,16 +158,17 @@ struct Leading: Sendable {
     /// - Returns: whether there was a request or a reply. A request may have queued PINGs.
     private mutating func answerAboutSessions(_ member: inout Member) -> Bool {
         var moved = false
-        for case .revalidate(let session, let timeout, let isPing) in member.server.takeLeaderCalls() {
-            revalidate(session, of: nil, timeoutMilliseconds: timeout, isPing: isPing, &member)
+        for case .revalidate(let session, let timeout, let purpose) in member.server.takeLeaderCalls() {
+            revalidate(session, of: nil, timeoutMilliseconds: timeout, purpose: purpose, &member)
             moved = true
         }
         guard !revalidationReplies.isEmpty, let followed = hub.machine.followedAt else { return moved }
-        revalidationReplies.committed(through: member.server.tree.lastProcessed) {
-            member.server.tree.sessions[$0] != nil
-        }
+        revalidationReplies.committed(through: member.server.tree.lastProcessed)
         while let entry = revalidationReplies.next(followedAt: followed) {
-            let answer = entry.answer
+            var answer = entry.answer
+            if answer.isValid {
+                answer.isValid = member.server.renew(answer.session, purpose: entry.purpose, at: member.moment)
+            }
             if let link = entry.link {
                 hub.machine.answer(answer, on: link, now: member.now)
             } else {
@@ -179,14 +180,16 @@ struct Leading: Sendable {
     }
 
     private mutating func revalidate(
-        _ session: SessionID, of link: LinkID?, timeoutMilliseconds: Int32, isPing: Bool, _ member: inout Member
+        _ session: SessionID, of link: LinkID?, timeoutMilliseconds: Int32, purpose: RevalidationRequest.Purpose,
+        _ member: inout Member
     ) {
         let place = link.map { SessionOwner.learner($0.rawValue) } ?? .here
         let isValid = member.server.revalidate(
-            session, by: place, timeoutMilliseconds: timeoutMilliseconds, isPing: isPing, at: member.moment)
+            session, by: place, timeoutMilliseconds: timeoutMilliseconds, purpose: purpose, at: member.moment)
         let answer = RevalidationAnswer(session: session, isValid: isValid)
-        let write = isValid && !isPing && link != nil ? member.server.lastWriteInFlight(of: session) : nil
-        revalidationReplies.append(.init(asked: member.now, link: link, answer: answer), behind: write)
+        let write = isValid && purpose == .reconnect && link != nil ? member.server.lastWriteInFlight(of: session) : nil
+        revalidationReplies.append(
+            .init(asked: member.now, link: link, purpose: purpose, answer: answer), behind: write)
         hub.machine.confirm(now: member.now)
     }
 

@@ -194,8 +194,9 @@ struct Learning: Sendable {
         for call in calls {
             switch call {
             case .request(let request, let identities): machine.forward(request, identities: identities)
-            case .revalidate(let session, let timeout, let isPing):
-                machine.revalidate(session, timeoutMilliseconds: timeout, isPing: isPing)
+            case .revalidate(let session, let timeout, let purpose):
+                machine.revalidate(session, timeoutMilliseconds: timeout, purpose: purpose)
+            case .touch(let touch): machine.sendHeartbeat([touch])
             }
         }
         var actions = exchange(&spareActions, with: [])
@@ -305,7 +306,7 @@ struct Learning: Sendable {
 
     private mutating func serve(in epoch: Int64, _ member: inout Member) {
         let role: ServingRole = machine.role == .observer ? .observer : .follower
-        if machine.leaderConfirmsSessions {
+        if machine.leaderRevalidation >= .confirmed {
             var window = SendWindow(leastBytes: member.options.sendWindowBytes)
             window.setRoundTrip(milliseconds: member.elector.roundTripMilliseconds)
             forwards = ForwardQueue(window: window)
@@ -317,11 +318,12 @@ struct Learning: Sendable {
             member.updateLineage { $0.claim = .proposed(id, epoch: epoch) }
         }
         member.recordSoleVoter()
-        member.serve(as: role, in: epoch, leaderConfirmsSessions: machine.leaderConfirmsSessions)
+        member.serve(
+            as: role, in: epoch, leaderRevalidation: machine.leaderRevalidation, isRelayed: master != machine.leader)
         member.actions.log(.info, "this server follows server \(machine.leader) in epoch \(epoch)", .following)
         if member.options.observerPort != nil, role == .follower {
             let relaying = LeaderMachine(
-                relayingIn: epoch, confirmsSessions: machine.leaderConfirmsSessions, options: member.options,
+                relayingIn: epoch, revalidation: machine.leaderRevalidation, options: member.options,
                 configuration: member.membership.configuration, lastZxid: member.server.tree.lastProcessed,
                 history: member.log.recent, naming: member.makeIDAgreement(), now: member.now)
             relay = LearnerHub(relaying)
@@ -337,10 +339,10 @@ struct Learning: Sendable {
             switch action {
             case .forwarded(let link, let request, let identities):
                 member.server.relay(.request(request, identities), of: link.rawValue)
-            case .revalidate(let link, let session, let timeout, let isPing):
-                if !isPing { member.server.metrics.revalidations += 1 }
+            case .revalidate(let link, let session, let timeout, let purpose):
+                if purpose == .reconnect { member.server.metrics.revalidations += 1 }
                 member.server.relay(
-                    .revalidate(session, timeoutMilliseconds: timeout, isPing: isPing), of: link.rawValue)
+                    .revalidate(session, timeoutMilliseconds: timeout, purpose: purpose), of: link.rawValue)
             case .synchronised(let link, let id):
                 member.server.metrics.synchronised(link)
                 member.actions.log(.info, "observer \(id) is up to date and follows this server")

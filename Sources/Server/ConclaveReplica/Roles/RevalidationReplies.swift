@@ -15,7 +15,8 @@ struct RevalidationReplies: Sendable {
         let asked: Instant
         /// The learner that asked; `nil` for a client of the leader itself.
         let link: LinkID?
-        var answer: RevalidationAnswer
+        let purpose: RevalidationRequest.Purpose
+        let answer: RevalidationAnswer
     }
 
     private var awaitingCommit = RingBuffer<(zxid: Zxid, entry: Entry)>()
@@ -32,12 +33,10 @@ struct RevalidationReplies: Sendable {
         awaitingCommit.append((zxid ?? .zero, entry))
     }
 
-    /// - Parameter lives: tests whether a session still exists after the wait.
-    mutating func committed(through zxid: Zxid, lives: (SessionID) -> Bool) {
-        while var entry = awaitingCommit.popFirst(where: { $0.zxid <= zxid })?.entry {
+    mutating func committed(through zxid: Zxid) {
+        while let entry = awaitingCommit.popFirst(where: { $0.zxid <= zxid })?.entry {
             let session = entry.answer.session
             delayed[session] = delayed[session].flatMap { $0 > 1 ? $0 - 1 : nil }
-            entry.answer = RevalidationAnswer(session: session, isValid: entry.answer.isValid && lives(session))
             awaitingQuorum.append(entry)
         }
     }

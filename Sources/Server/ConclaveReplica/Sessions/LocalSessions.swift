@@ -46,6 +46,10 @@ struct LocalSessions: Sendable {
 
     mutating func touch(_ session: SessionID, now: Instant) { expiry.touch(session, now: now) }
 
+    mutating func extendUnproven(_ session: SessionID, now: Instant) -> Bool {
+        expiry.extendUnproven(session, now: now)
+    }
+
     mutating func remove(_ session: SessionID) { expiry.remove(session) }
 
     /// Removes and returns the expired sessions, sorted.

@@ -30,6 +30,7 @@ struct SessionTracker: Sendable {
     private var places: [SessionID: SessionOwner] = [:]
     /// On a learner, the connections that wait for the leader to create their sessions.
     private var joining: [SessionID: ConnectionID] = [:]
+    var beforeLogin = ExtensionBeforeLogin.bounded
 
     init(_ options: ServerOptions, wall: WallTime) {
         self.options = options
@@ -96,32 +97,51 @@ struct SessionTracker: Sendable {
         takeOver(session, offering: offer(for: request), on: slot, &connections, &pipeline, &forwarder)
     }
 
-    /// Handles a request to resume a session from a client that has yet to log in. The session is not affected.
-    /// - Returns: `true` if the server must sync with its leader, and then call ``answerBeforeLogin(on:_:_:)``.
-    func lookUp(
-        _ request: ConnectRequest, on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline
-    ) -> Bool {
-        let session = request.session
-        if !SessionPassword.matches(request.password, session: session) {
-            connections.deny(session, isReadOnly: role == .readOnly, slot)
-        } else if let timeout = local.timeoutMilliseconds(of: session) {
-            connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: role == .readOnly, slot)
-        } else if role == .readOnly {
-            connections.close(slot, .judgedElsewhere(session))
-        } else {
-            connections.awaitSession(session, timeoutMilliseconds: offer(for: request), slot)
-            if role.asksAboutSessions { return true }
-            answerBeforeLogin(on: slot, &connections, &pipeline)
+    /// Handles a request to resume a session from a client that has yet to log in. The session's timeout restarts, but
+    /// the session stays with its current connection; see ``PendingLogin``.
+    mutating func extendBeforeLogin(
+        _ request: ConnectRequest, on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline,
+        _ forwarder: inout RequestForwarder
+    ) {
+        let (session, now) = (request.session, connections.now)
+        guard SessionPassword.matches(request.password, session: session) else {
+            return connections.deny(session, isReadOnly: role == .readOnly, slot)
         }
-        return false
+        if let timeout = local.timeoutMilliseconds(of: session) {
+            guard local.extendUnproven(session, now: now) else { return connections.close(slot, .notExtended(session)) }
+            return connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: role == .readOnly, slot)
+        }
+        guard role != .readOnly else { return connections.close(slot, .judgedElsewhere(session)) }
+        let (id, timeout) = (connections[slot].id, pipeline.timeoutMilliseconds(of: session) ?? offer(for: request))
+        connections.awaitSession(session, timeoutMilliseconds: timeout, slot)
+        switch beforeLogin {
+        case .bounded where role == .standalone:
+            let isExtended = revalidate(
+                session, by: .here, timeoutMilliseconds: timeout, purpose: .beforeLogin, &connections, pipeline)
+            answerBeforeLogin(on: id, isExtended: isExtended, &connections, &pipeline)
+        case .bounded:
+            forwarder.ask(.beforeLogin(id), about: session, timeoutMilliseconds: timeout, purpose: .beforeLogin)
+        case .byTouchAndSync:
+            let touch = SessionTouch(session, timeoutMilliseconds: timeout)
+            forwarder.touch(touch, thenSyncFor: connections[slot], slot: slot, now: now)
+        case .byMoving: takeOver(session, offering: timeout, on: slot, &connections, &pipeline, &forwarder)
+        }
     }
 
-    /// Tells a client that has yet to log in whether its global session exists. The server must be up to date.
-    func answerBeforeLogin(on slot: Int, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline) {
-        guard case .creating(let session) = connections[slot].phase else { return }
+    /// Answers the connect request of a client that has yet to log in, after the leader has dealt with it.
+    ///
+    /// If the session exists and was not extended, the client gets no response. It would take a positive one for a
+    /// restarted timeout, and a negative one to mean that its ephemeral nodes are gone.
+    func answerBeforeLogin(
+        on id: ConnectionID, isExtended: Bool, _ connections: inout ConnectionTable, _ pipeline: inout CommitPipeline
+    ) {
+        guard let slot = connections.slot(of: id), case .creating(let session) = connections[slot].phase else { return }
         guard !pipeline.preparer.isClosing(session), let timeout = pipeline.timeoutMilliseconds(of: session) else {
-            return connections.deny(session, isReadOnly: false, slot)
+            // The leader may have extended a session whose creation has not been applied here yet.
+            guard isExtended, beforeLogin == .bounded else { return connections.deny(session, isReadOnly: false, slot) }
+            return connections.close(slot, .timeoutUnknown(session))
         }
+        guard isExtended else { return connections.close(slot, .notExtended(session)) }
         connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: false, slot)
     }
 
@@ -160,8 +180,11 @@ struct SessionTracker: Sendable {
                 connections.close(oldSlot, .sessionMoved(session))
             }
         } else if role.asksAboutSessions {
-            forwarder.ask(.join(connections[slot].id), about: session, timeoutMilliseconds: timeout, isPing: false)
-        } else if revalidate(session, by: .here, timeoutMilliseconds: timeout, isPing: false, &connections, pipeline) {
+            forwarder.ask(
+                .join(connections[slot].id), about: session, timeoutMilliseconds: timeout, purpose: .reconnect)
+        } else if revalidate(
+            session, by: .here, timeoutMilliseconds: timeout, purpose: .reconnect, &connections, pipeline)
+        {
             connections.establish(session, timeoutMilliseconds: timeout, isReadOnly: false, slot)
         } else {
             connections.deny(session, isReadOnly: false, slot)
@@ -197,6 +220,8 @@ struct SessionTracker: Sendable {
         _ connections: inout ConnectionTable
     ) -> Int? {
         local.upgraded(session)
+        // The client counts the timeout from its connect response, however long the transaction has taken.
+        expiry.touch(session, now: connections.now)
         // Only a reconnect can tell the client that the upgrade lowered its timeout, and it must know that before its
         // ephemeral create returns.
         if let slot = connections.slot(of: session), connections[slot].sessionTimeoutMilliseconds > timeout {
@@ -254,7 +279,7 @@ struct SessionTracker: Sendable {
         for session in local.expire(now: connections.now) {
             connections.statistics.sessionsExpired += 1
             connections.log(.info, "local session \(session) expired", .sessionExpired)
-            connections.close(session: session, .sessionEnded(session))
+            connections.close(ended: session)
         }
     }
 
@@ -265,7 +290,7 @@ struct SessionTracker: Sendable {
     {
         if local.contains(session) {
             local.remove(session)
-            connections.close(session: session, .sessionEnded(session))
+            connections.close(ended: session)
             return true
         }
         guard role.isPreparing else { return nil }
@@ -312,7 +337,7 @@ struct SessionTracker: Sendable {
             // A later request may have upgraded the session already. The global session then ends by expiring.
             if local.contains(request.session) { connections.reply(to: request) }
             local.remove(request.session)
-            connections.close(request.slot, .sessionEnded(request.session))
+            connections.close(ended: request.session)
         } else if request.operation == .multi, let outline = WriteOutline(.multi, body),
             let index = outline.firstEphemeral
         {
@@ -329,7 +354,7 @@ struct SessionTracker: Sendable {
         let session = request.session
         guard local.upgradingRequest(of: session) == request.xid else { return }
         local.upgraded(session)
-        connections.close(session: session, .sessionEnded(session))
+        connections.close(ended: session)
         guard let id = joining.removeValue(forKey: session), let slot = connections.slot(of: id) else { return }
         connections.deny(session, isReadOnly: false, slot)
     }
@@ -344,18 +369,31 @@ struct SessionTracker: Sendable {
     /// - Parameter told: the timeout that the server at `place` tells the client. Apache's learners and those of
     ///   earlier releases renegotiate it on a reconnect. While this server leads, it honours the longest timeout that
     ///   the client may rely on.
-    /// - Returns: whether the session is alive. If so, it now belongs to `place`.
+    /// - Returns: whether the session's timeout has restarted. If so, the session now belongs to `place`, unless the
+    ///   client has yet to log in.
     mutating func revalidate(
-        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32, isPing: Bool,
+        _ session: SessionID, by place: SessionOwner, timeoutMilliseconds told: Int32,
+        purpose: RevalidationRequest.Purpose,
         _ connections: inout ConnectionTable, _ pipeline: CommitPipeline
     ) -> Bool {
+        if purpose == .beforeLogin { return renew(session, purpose: purpose, now: connections.now, pipeline) }
         guard isAlive(session, pipeline) else { return false }
-        if isPing, let known = places[session], known != place { return false }
+        if purpose == .ping, let known = places[session], known != place { return false }
         let kept = expiry.timeoutMilliseconds(of: session) ?? Int64(pipeline.tree.sessions[session] ?? 0)
         expiry.add(session, timeoutMilliseconds: max(kept, Int64(told)), now: connections.now)
         places[session] = place
         if place != .here { connections.close(session: session, .sessionMoved(session)) }
         return true
+    }
+
+    /// Restarts a session's timeout without moving the session. The leader does this when it sends a positive reply that
+    /// has had to wait, because the Java client, the C client and kazoo count the timeout from the reply.
+    /// - Returns: whether the timeout has restarted.
+    mutating func renew(
+        _ session: SessionID, purpose: RevalidationRequest.Purpose, now: Instant, _ pipeline: CommitPipeline
+    ) -> Bool {
+        guard isAlive(session, pipeline) else { return false }
+        return purpose == .beforeLogin ? expiry.extendUnproven(session, now: now) : expiry.touch(session, now: now)
     }
 
     mutating func create(

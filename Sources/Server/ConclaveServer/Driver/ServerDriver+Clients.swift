@@ -61,6 +61,11 @@ extension ServerDriver {
         scheduleTurn()
     }
 
+    func inputEnded(_ id: ConnectionID) {
+        replica.handle(.inputEnded, on: id, at: moment)
+        scheduleTurn()
+    }
+
     func closed(_ link: ClientLink) {
         connections[link.id] = nil
         limits.closed(from: link.address)
@@ -137,6 +142,10 @@ final class ClientLink: ConnectionDelegate {
             driver.replica.handle(.abandoned, on: id, at: driver.moment)
         }
         driver?.received(bytes, on: id)
+    }
+
+    func connectionReachedEnd(_ connection: Connection) {
+        if let driver { driver.inputEnded(id) } else { connection.finish() }
     }
 
     func connectionDrained(_ connection: Connection) { driver?.drained(id) }

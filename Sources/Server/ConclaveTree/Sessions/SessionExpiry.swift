@@ -13,6 +13,9 @@ package struct SessionExpiry: Sendable {
         var end: Int64
         /// The tick of the bucket that currently holds the session. It is never later than ``end``.
         var filed: Int64
+        /// Until when ``extendUnproven(_:now:)`` may restart the timeout. It is `nil` if the session's own client has
+        /// restarted the timeout last.
+        var graceEnd: Instant?
     }
 
     private struct Bucket: Sendable {
@@ -58,6 +61,22 @@ package struct SessionExpiry: Sendable {
         guard let entry = entries[session] else { return false }
         let end = end(now, entry.timeoutMilliseconds)
         if end > entry.end { entries[session]?.end = end }
+        if entry.graceEnd != nil { entries[session]?.graceEnd = nil }
+        return true
+    }
+
+    /// Restarts a session's timeout for a caller that has not proven to be its client.
+    ///
+    /// That is possible until one timeout after the moment at which the session would have ended without such callers.
+    /// The bound is a time and not a count, so that a stranger cannot use up what the session's client needs.
+    ///
+    /// - Returns: `false` if the session is unknown or the bound has passed.
+    package mutating func extendUnproven(_ session: SessionID, now: Instant) -> Bool {
+        guard let entry = entries[session] else { return false }
+        let graceEnd = entry.graceEnd ?? moment(entry.end).advanced(byMilliseconds: entry.timeoutMilliseconds)
+        guard now < graceEnd else { return false }
+        touch(session, now: now)
+        entries[session]?.graceEnd = graceEnd
         return true
     }
 

@@ -43,9 +43,12 @@ struct QuorumPayloadTests {
         let packet = try captured("LEADERINFO")[0]
         #expect(try LeaderInfo(packet.data) == LeaderInfo())
         #expect(LeaderInfo().data == packet.data)
-        let ours = LeaderInfo(confirmsSessions: true)
-        #expect(ours.data == LeaderInfo().data + [1])
-        #expect(try LeaderInfo(ours.data) == ours)
+        for (level, byte): (RevalidationLevel, UInt8) in [(.confirmed, 1), (.beforeLogin, 2)] {
+            let ours = LeaderInfo(revalidation: level)
+            #expect(ours.data == LeaderInfo().data + [byte])
+            #expect(try LeaderInfo(ours.data) == ours)
+        }
+        #expect(try LeaderInfo(LeaderInfo().data + [3]).revalidation == .beforeLogin)
         #expect(throws: DecodingError.truncated) { try LeaderInfo(nil) }
         #expect(throws: DecodingError.truncated) { try LeaderInfo([0, 1, 0]) }
     }
@@ -103,11 +106,14 @@ struct QuorumPayloadTests {
         let request = try RevalidationRequest(question.data)
         #expect(request.data == question.data)
         #expect(request.timeoutMilliseconds == 8000)
-        #expect(!request.isPing)
-        var ping = request
-        ping.isPing = true
-        #expect(ping.data == request.data + [1])
-        #expect(try RevalidationRequest(ping.data) == ping)
+        #expect(request.purpose == .reconnect)
+        for (purpose, byte): (RevalidationRequest.Purpose, UInt8) in [(.ping, 1), (.beforeLogin, 2)] {
+            var other = request
+            other.purpose = purpose
+            #expect(other.data == request.data + [byte])
+            #expect(try RevalidationRequest(other.data) == other)
+        }
+        #expect(throws: DecodingError.self) { try RevalidationRequest(request.data + [3]) }
         let packet = try captured("REVALIDATE", "leader->learner")[0]
         let answer = try RevalidationAnswer(packet.data)
         #expect(answer.data == packet.data)

@@ -49,8 +49,8 @@ struct LearnerDiscoveryTests {
     func confirmation(_ isConfirming: Bool) {
         var talk = LearnerConversation(accepted: 1)
         talk.connect()
-        talk.receive(.leaderInfo, 2 << 32, data: LeaderInfo(confirmsSessions: isConfirming).data)
-        #expect(talk.machine.leaderConfirmsSessions == isConfirming)
+        talk.receive(.leaderInfo, 2 << 32, data: LeaderInfo(revalidation: isConfirming ? .confirmed : .plain).data)
+        #expect(talk.machine.leaderRevalidation == (isConfirming ? .confirmed : .plain))
     }
 
     @Test("An epoch that was accepted before is not promised twice")

@@ -20,7 +20,8 @@ struct EpochDiscoveryTests {
     @Test("Only a new promise of a server with all its data counts", arguments: [5, 6] as [Int64], [false, true])
     func promise(epoch: Int64, hasForgotten: Bool) throws {
         var discovery = EpochDiscovery(accepted: 5, current: 3, wantsSnapshotIn: nil)
-        let answer = discovery.offered(epoch, LeaderInfo(confirmsSessions: true, beatMilliseconds: 0), to: .participant)
+        let answer = discovery.offered(
+            epoch, LeaderInfo(revalidation: .confirmed, beatMilliseconds: 0), to: .participant)
         #expect(answer == (epoch == 6 ? .promise : .followWithoutPromise))
         let packet = discovery.acknowledgement(lastZxid: zxid(3, 1), claim: nil, hasForgotten: hasForgotten)
         #expect(try AckEpoch(packet.data).currentEpoch == (epoch == 6 && !hasForgotten ? 3 : nil))

@@ -38,11 +38,11 @@ struct LeaderHarness {
 
     /// A follower in the place of its leader, for observers.
     init(
-        relayingIn epoch: Int64, confirmsSessions: Bool = true, observers: [Int64], lastZxid: Zxid,
+        relayingIn epoch: Int64, revalidation: RevalidationLevel = .beforeLogin, observers: [Int64], lastZxid: Zxid,
         history: CommittedLog
     ) throws {
         machine = LeaderMachine(
-            relayingIn: epoch, confirmsSessions: confirmsSessions, options: EnsembleOptions(myID: server(1)),
+            relayingIn: epoch, revalidation: revalidation, options: EnsembleOptions(myID: server(1)),
             configuration: try ensemble(voters: [1, 2, 3], observers: observers), lastZxid: lastZxid, history: history,
             now: now)
     }

@@ -5,9 +5,9 @@ import Testing
 
 /// A follower that serves observers in its leader's place.
 struct LeaderRelayingTests {
-    private func follower(confirmsSessions: Bool = true) throws -> LeaderHarness {
+    private func follower(revalidation: RevalidationLevel = .beforeLogin) throws -> LeaderHarness {
         try LeaderHarness(
-            relayingIn: 3, confirmsSessions: confirmsSessions, observers: [4, 5], lastZxid: zxid(3, 4),
+            relayingIn: 3, revalidation: revalidation, observers: [4, 5], lastZxid: zxid(3, 4),
             history: makeLog(after: zxid(3, 0), (3, 1...4)))
     }
 
@@ -22,12 +22,14 @@ struct LeaderRelayingTests {
         #expect(follower.sent(link) == [.diff(3, 7)] + Sent.committed(3, 7...7) + [.newLeader(3)])
     }
 
-    @Test("An observer hears of its follower whether the leader confirms sessions", arguments: [true, false])
-    func confirmation(_ isConfirming: Bool) throws {
-        var follower = try follower(confirmsSessions: isConfirming)
+    @Test(
+        "A follower passes its leader's level of revalidation on to its observers",
+        arguments: [RevalidationLevel.plain, .confirmed, .beforeLogin])
+    func confirmation(_ level: RevalidationLevel) throws {
+        var follower = try follower(revalidation: level)
         let link = follower.join(4, acceptedEpoch: 3, current: 3, last: zxid(3, 6), observer: true)
         let packet = try #require(follower.packets(link).first)
-        #expect(try LeaderInfo(packet.data).confirmsSessions == isConfirming)
+        #expect(try LeaderInfo(packet.data).revalidation == level)
     }
 
     @Test("An observer that comes from an earlier epoch does not wait")

@@ -106,7 +106,8 @@ struct ClientPartsTests {
         sessions.create(forwarded: creation, from: .learner(1), &connections, &pipeline)
         for (place, isPing) in [(SessionOwner.learner(2), false), (.learner(1), true)] {
             let lives = sessions.revalidate(
-                session, by: place, timeoutMilliseconds: 1, isPing: isPing, &connections, pipeline)
+                session, by: place, timeoutMilliseconds: 1, purpose: isPing ? .ping : .reconnect, &connections, pipeline
+            )
             #expect(lives == !isPing)
         }
         #expect(sessions.refusal(of: write, from: .learner(1), pipeline) == .sessionMoved)

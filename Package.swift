@@ -324,7 +324,7 @@ let package = Package(
             name: "ClusterSimulation",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
-                "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator",
+                "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator", "ConclaveIdentity",
             ],
             path: "Tests/Simulation/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
             swiftSettings: pure),

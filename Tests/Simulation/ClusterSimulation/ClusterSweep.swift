@@ -5,3 +5,6 @@ package typealias ClusterSweep = SeedSweep<ReplicaServer, WorkloadClient>
 
 /// The same with clients that move all the time.
 package typealias MovingSweep = SeedSweep<ReplicaServer, MovingClient>
+
+/// Clusters whose clients behave like Curator and kazoo. The servers need ``ReplicaServer/Setup/hasForeignParties``.
+package typealias ForeignSweep = SeedSweep<ReplicaServer, ForeignClient>

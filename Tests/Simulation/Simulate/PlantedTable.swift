@@ -70,6 +70,7 @@ struct PlantedTable {
         if [.revivesSessions, .countsHoldFromAnswer].contains(PlantedBug(rawValue: bug)) {
             arguments.profiles = [.expiries]
         }
+        if PlantedBug(rawValue: bug) == .trustsEveryFollower { arguments.profiles = [.crashes, .absences] }
         if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
         if PlantedBug(rawValue: bug)?.needsSlowDisks == true { arguments.profiles = [.slowDisks] }
         let runs = arguments.profiles.map { arguments.runner($0) }

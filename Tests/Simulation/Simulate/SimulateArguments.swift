@@ -26,6 +26,8 @@ struct SimulateArguments {
     var triesLimits = false
     /// Clients move while they write, and count their requests anew.
     var clientsMove = false
+    /// Servers enforce SASL, one behaves like an old Apache server, and with odd seeds clients behave like Curator.
+    var hasForeignParties = false
     /// Servers refuse and throttle writes by themselves.
     var hasRefusals = false
     /// Locks, elections and semaphores run without receipts, the local line and short listings.
@@ -54,6 +56,7 @@ struct SimulateArguments {
         isServices = given.has(SimulateOption.services)
         hasOperator = given.has(SimulateOption.withOperator)
         clientsMove = given.has(SimulateOption.moves)
+        hasForeignParties = given.has(SimulateOption.foreign)
         triesLimits = given.has(SimulateOption.limits)
         resizes = given.has(SimulateOption.resize)
         damagesDisks = given.has(SimulateOption.damage)
@@ -96,6 +99,13 @@ struct SimulateArguments {
         {
             throw UsageError("--moves goes with none of --recipes, --services, --limits, --planted and physics")
         }
+        let ofForeign = [
+            "--foreign", "--seeds", "--first", "--jobs", "--replay", "--lines", "--profile", "--servers", "--observers",
+            "--planted", "--help",
+        ]
+        if hasForeignParties, let other = wantsTable ? "--planted" : options.first(where: { !ofForeign.contains($0) }) {
+            throw UsageError("--foreign does not go with \(other)")
+        }
         if let planted, !bugs.contains(planted) { throw UsageError("no bug is called \(planted)") }
         let others = options.filter { !["--explore", "--seconds", "--planted", "--help"].contains($0) }
         if !explored.isEmpty, wantsTable || !others.isEmpty {
@@ -106,7 +116,7 @@ struct SimulateArguments {
             throw UsageError("--operator does not go with \(other)")
         }
         if profiles.contains(where: { $0 == .physics || $0 == .slowDisks }),
-            recipes != nil || triesLimits || resizes || damagesDisks || servers ?? observers != nil
+            recipes != nil || hasForeignParties || triesLimits || resizes || damagesDisks || servers ?? observers != nil
         {
             throw UsageError("the profiles physics and slow-disks choose their servers and clients themselves")
         }
@@ -177,15 +187,32 @@ struct SimulateArguments {
     func traced(_ profile: FaultProfile) -> @Sendable (UInt64, Bool) -> RunReport {
         let lines = lines
         if clientsMove {
-            let sweep = MovingSweep(profile, servers: checked(.init()), clients: (), options: options(profile))
+            var servers = checked(.init())
+            servers.finishesInput = true
+            let sweep = MovingSweep(profile, servers: servers, clients: (), options: options(profile))
             return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
         }
+        let bug = recipes == nil ? planted.flatMap(PlantedBug.init(rawValue:)) : nil
+        if hasForeignParties || bug?.needsForeignParties == true { return foreign(profile, planted: bug) }
         guard let recipes else {
             let sweep = clusters(profile)
             return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
         }
         let sweep = clusters(profile, using: recipes).withPlainLocks(hasPlainLocks)
         return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
+    }
+
+    /// Runs odd seeds with foreign clients, and even seeds with Conclave's client, which then logs in too.
+    private func foreign(_ profile: FaultProfile, planted: PlantedBug?) -> @Sendable (UInt64, Bool) -> RunReport {
+        var (servers, clients) = (ReplicaServer.Setup(planted: planted), WorkloadClient.Setup(planted: planted))
+        (servers.hasForeignParties, clients.logsIn) = (true, true)
+        let foreign = ForeignSweep(profile, servers: servers, clients: (), options: options(profile))
+        let own = ClusterSweep(profile, servers: servers, clients: clients, options: options(profile))
+        return { [lines] seed, keepsTrace in
+            seed.isMultiple(of: 2)
+                ? own.run(seed: seed, keepsTrace: keepsTrace, traceLimit: lines)
+                : foreign.run(seed: seed, keepsTrace: keepsTrace, traceLimit: lines)
+        }
     }
 
     private func clusters(_ profile: FaultProfile, using recipes: [RecipeFamily]) -> RecipeSweep {
@@ -253,6 +280,7 @@ struct SimulateArguments {
         if resizes { command += " --resize" }
         if damagesDisks { command += " --damage" }
         if clientsMove { command += " --moves" }
+        if hasForeignParties { command += " --foreign" }
         if triesLimits { command += " --limits" }
         if checksSpecification { command += hasJudges ? " --specification" : " --specification only" }
         if let planted { command += " --planted \(planted)" }

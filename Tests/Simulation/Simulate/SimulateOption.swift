@@ -38,6 +38,10 @@ enum SimulateOption {
     static let moves = OptionSpecification(
         "--moves", repeats: true,
         help: "clients move between servers with writes in flight, and reuse their xids as kazoo does")
+    static let foreign = OptionSpecification(
+        "--foreign", repeats: true,
+        help: "servers enforce SASL, one of them stores its epoch early as Apache 3.8.0 does, and with odd seeds "
+            + "the clients believe what Curator and kazoo believe")
     static let refusals = OptionSpecification(
         "--refusals", repeats: true,
         help: "clients use locks and elections at servers that refuse or throttle writes without their leader")
@@ -70,7 +74,7 @@ enum SimulateOption {
         usage: "[OPTIONS]",
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
-            embedded, plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
+            foreign, embedded, plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
         ])
 
     static var help: String {

@@ -16,6 +16,8 @@ package struct WorkloadClient: SimulatedClient {
         package var planted: PlantedBug?
         /// Requests are as long as limits are, and longer.
         package var triesLimits: Bool
+        /// The client logs in with SASL.
+        package var logsIn = false
 
         package init(planted: PlantedBug? = nil, triesLimits: Bool = false) {
             self.planted = planted
@@ -107,6 +109,7 @@ package struct WorkloadClient: SimulatedClient {
         options.recordsEvents = hasPhysics
         stretch = setup.triesLimits ? Stretch(&world) : nil
         options.credentials = stretch?.credentials ?? []
+        if setup.logsIn { options.login = ForeignClient.login }
         self.options = options
         machine = Self.makeMachine(options, &world)
         workAt = world.now
@@ -310,7 +313,7 @@ package struct WorkloadClient: SimulatedClient {
             }
             guard let header = try? RequestHeader(from: &reader), header.xid > 0 else { continue }
             // The machine's own.
-            if header.operation == .removeWatches || header.operation == .closeSession { continue }
+            if [.removeWatches, .closeSession, .sasl].contains(header.operation) { continue }
             guard let id = unsent.popFirst() else { continue }
             arming[id]?.cxid = header.xid
             guard let request = asked[id]?.request else { continue }

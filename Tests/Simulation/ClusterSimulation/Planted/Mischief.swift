@@ -14,6 +14,10 @@ struct Mischief: Sendable {
     var negotiated: [SessionID: Int32] = [:]
     /// The packets that a leader holds back while it stores an epoch; `nil` while it stores none.
     var heldPackets: [LinkAction]?
+    /// The connect requests that were answered without the machine, which gets them only when the login begins.
+    var heldConnects: [ConnectionID: [UInt8]] = [:]
+    /// The connections whose connect response from the machine must be dropped.
+    var answeredEarly: Set<ConnectionID> = []
 
     /// True once in so many calls, evenly.
     mutating func onceIn(_ calls: UInt64) -> Bool {
@@ -60,11 +64,12 @@ extension ReplicaServer {
         case .forwardsTwice, .electsTheStale, .tellsLongerTimeout, .givesNoSignOfLife: concerned = toLeader
         default: concerned = false
         }
-        guard concerned else { return bytes }
+        guard concerned || oldApache != nil else { return bytes }
         var decoder = QuorumPacketDecoder()
         decoder.append(bytes.span)
         var writer = ByteWriter()
         while let packet = try? decoder.next() {
+            let packet = oldApache?.sent(packet, passesForSafe: planted == .trustsEveryFollower) ?? packet
             for changed in tampered(packet) { changed.encode(into: &writer) }
         }
         return writer.bytes
@@ -116,6 +121,31 @@ extension ReplicaServer {
         writer.writeInt32(timeout)
         writer.writeRaw(bytes[12...])
         return writer.bytes
+    }
+
+    /// Answers a request to resume a session from the local tree, without restarting the session's timeout.
+    /// - Returns: the bytes that the machine gets now.
+    mutating func answerEarly(_ bytes: [UInt8], on id: ConnectionID, _ link: Link, _ world: inout World) -> [UInt8] {
+        if let held = mischief.heldConnects.removeValue(forKey: id) { return held + bytes }
+        var reader = ByteReader(Array(bytes.dropFirst(4)))
+        guard ungreeted.contains(id), replica?.servingRole.hasQuorum == true,
+            let request = try? ConnectRequest(from: &reader), let timeout = replica?.tree.sessions[request.session]
+        else { return bytes }
+        var writer = ByteWriter()
+        writer.writeConnectFrame(
+            ConnectResponse(
+                timeoutMilliseconds: timeout, session: request.session, password: request.password, readOnly: false))
+        world.send(writer.bytes, on: link)
+        ungreeted.remove(id)
+        mischief.heldConnects[id] = bytes
+        mischief.answeredEarly.insert(id)
+        return []
+    }
+
+    /// Removes the connect response from the start of a connection's output.
+    func tampered(repeatedGreeting bytes: [UInt8]) -> [UInt8] {
+        var reader = ByteReader(bytes)
+        return Array(bytes.dropFirst(4 + Int((try? reader.readInt32()) ?? 0)))
     }
 
     /// A part of a snapshot for a learner.

@@ -92,6 +92,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// Followers store an epoch only after their leader has stored it, and a server syncs its files one at a time.
     case syncsInSeries
 
+    // Found by runs with foreign parties (`simulate --foreign`).
+    /// A client that has yet to log in gets a positive connect response, although its session's timeout goes on.
+    case answersWithoutExtending
+    /// A leader synchronises every follower as if it were known to store its history before its epoch.
+    case trustsEveryFollower
+
+    package var needsForeignParties: Bool { self == .answersWithoutExtending || self == .trustsEveryFollower }
+
     package var needsSlowDisks: Bool { self == .ignoresOtherDisks || self == .syncsInSeries }
 
     /// Whether it shows only with physics.

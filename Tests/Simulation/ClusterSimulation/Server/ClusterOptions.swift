@@ -3,6 +3,7 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
+import ConclaveTree
 import ConclaveWire
 
 /// What the servers of one run are set to: limits so small that everything happens within seconds, different for each seed.
@@ -55,6 +56,7 @@ struct ClusterOptions: Sendable {
     var readOnlyMode = false
     var forceSnapshotSync = false
     var refusesWrites = false
+    var enforcesSASL = false
 
     init(_ options: SimulationOptions, triesLimits: Bool = false) {
         servers = options.servers
@@ -230,6 +232,7 @@ struct ClusterOptions: Sendable {
         options.backPressure.outstandingLimit = outstandingLimit
         options.containerCheckMilliseconds = containerMilliseconds
         options.sizes = sizes(of: id)
+        if enforcesSASL { (options.access.requiredSchemes, options.access.logins) = ([.sasl], [ForeignClient.login]) }
         if refusesWrites {
             options.access.openNodes = .refuse
             if id.rawValue.isMultiple(of: 2) {

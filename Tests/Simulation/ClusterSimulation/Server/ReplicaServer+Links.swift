@@ -10,7 +10,10 @@ extension ReplicaServer {
     package mutating func dialled(_ link: Link, world: inout World) {
         let id = LinkID(rawValue: link.rawValue)
         guard let peer = peers[id], let server = peer.dialled else { return }
-        if peer.isToLeader { acknowledging = QuorumPacketDecoder() }
+        if peer.isToLeader {
+            acknowledging = QuorumPacketDecoder()
+            oldApache?.dialledLeader()
+        }
         replica?.handle(.dialled(peer.port, server, id), at: Self.moment(world, planted))
         work(&world)
     }
@@ -44,8 +47,14 @@ extension ReplicaServer {
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
         tap(received: bytes, on: link, &world)
         let id = LinkID(rawValue: link.rawValue)
-        if let connection = connections[link] {
+        if let connection = connections[link], planted == .answersWithoutExtending {
+            let bytes = answerEarly((0..<bytes.count).map { bytes[$0] }, on: connection, link, &world)
+            replica?.received(bytes.span, on: connection, at: Self.moment(world, planted))
+        } else if let connection = connections[link] {
             replica?.received(bytes, on: connection, at: Self.moment(world, planted))
+        } else if let peer = peers[id], peer.isToLeader, oldApache != nil {
+            let bytes = storeEpochEarly((0..<bytes.count).map { bytes[$0] }, &world)
+            replica?.received(bytes.span, on: id, peer.port, at: Self.moment(world, planted))
         } else if let port = peers[id]?.port {
             replica?.received(bytes, on: id, port, at: Self.moment(world, planted))
         }
@@ -58,7 +67,7 @@ extension ReplicaServer {
             clients[connection] = nil
             ungreeted.remove(connection)
             blocked.removeAll { $0 == connection }
-            replica?.handle(.closed, on: connection, at: Self.moment(world, planted))
+            replica?.handle(finishesInput ? .inputEnded : .closed, on: connection, at: Self.moment(world, planted))
         } else if let peer = peers.removeValue(forKey: id) {
             tap(closed: peer, &world)
             replica?.handle(.closed(id, peer.port), at: Self.moment(world, planted))
@@ -136,7 +145,10 @@ extension ReplicaServer {
             for action in actions {
                 switch action {
                 case .close(let connection, let reason):
-                    guard let link = clients.removeValue(forKey: connection) else { continue }
+                    guard let link = clients.removeValue(forKey: connection) else {
+                        if finishesInput { replica?.handle(.closed, on: connection, at: Self.moment(world, planted)) }
+                        continue
+                    }
                     world.note("closes \(link): \(reason)")
                     sendOutput(of: connection, on: link, &world)
                     world.close(link)
@@ -167,7 +179,9 @@ extension ReplicaServer {
         replica?.flush(connection) { bytes, _ in output += bytes }
         world.tap(.answered(output, link.connection))
         guard !output.isEmpty else { return }
-        if ungreeted.remove(connection) != nil {
+        if mischief.answeredEarly.remove(connection) != nil {
+            output = tampered(repeatedGreeting: output)
+        } else if ungreeted.remove(connection) != nil {
             judge(greeting: output, &world)
             output = tampered(greeting: output)
         }

@@ -41,6 +41,7 @@ extension ReplicaServer {
 
     private mutating func tell(_ report: StorageReport, _ world: inout World) {
         observe(report, &world)
+        if isUnordered(report) { return }
         switch report {
         case .acceptedEpochSaved, .currentEpochSaved:
             for packet in mischief.heldPackets.take() ?? [] { perform(packet, &world) }

@@ -22,6 +22,10 @@ package struct ReplicaServer: SimulatedServer {
         package var checksSpecification = false
         /// Servers refuse open ACLs without asking the leader, and every second server also throttles requests.
         package var refusesWrites = false
+        /// Servers enforce SASL, and one of the voters behaves like an ``OldApacheServer``.
+        package var hasForeignParties = false
+        /// When a client closes a connection, the server learns only that its input has ended, as it does in TCP.
+        package var finishesInput = false
         /// Empty servers begin a history only after they have heard every voter.
         package var beginsWithAllVoters = false
         /// How often empty containers are removed, instead of what the seed says.
@@ -90,6 +94,8 @@ package struct ReplicaServer: SimulatedServer {
     /// How much of the machine's work has taken its time.
     var worked = 0
     let triesLimits: Bool
+    let finishesInput: Bool
+    var oldApache: OldApacheServer?
     var mischief = Mischief()
     var resizer = Resizer()
 
@@ -111,6 +117,11 @@ package struct ReplicaServer: SimulatedServer {
             (cluster.snapshotEvery, cluster.commitLogCount, cluster.leaseMilliseconds) = (100_000, 2, 200)
         }
         cluster.refusesWrites = setup.refusesWrites
+        cluster.enforcesSASL = setup.hasForeignParties
+        finishesInput = setup.finishesInput
+        if setup.hasForeignParties, index == Int(world.options.seed / 2 % 3) {
+            oldApache = OldApacheServer(level: world.options.seed / 6 % 2 == 0 ? .plain : .confirmed)
+        }
         setup.adjust?(&cluster)
         self.cluster = cluster
         triesLimits = setup.triesLimits
@@ -233,7 +244,7 @@ package struct ReplicaServer: SimulatedServer {
         }
         for order in take(endsTurn: true, { exchange(&$0.storage, with: []) }) {
             if order.isBackground { backgroundJobs.append(order) } else { orders.append(order) }
-            world.orderStorage(bytes: order.byteCount, syncs: order.syncs)
+            world.orderStorage(bytes: order.byteCount, syncs: order.syncs, delayMilliseconds: delay(of: order))
         }
         observedSteps = replica?.inPlace({ $0.waitingStepCount }) ?? 0
         guard cluster.hasPhysics, let total = replica?.workNanoseconds else { return }

@@ -102,12 +102,14 @@ package struct World: Sendable {
 
     /// Gives the storage thread work, done one after another, each in its time.
     ///
-    /// - Parameter syncs: whether it has to wait for the disk itself.
-    package mutating func orderStorage(bytes: Int, syncs: Bool = true) {
+    /// - Parameters:
+    ///   - syncs: whether it has to wait for the disk itself.
+    ///   - delayMilliseconds: how much longer than usual this work takes.
+    package mutating func orderStorage(bytes: Int, syncs: Bool = true, delayMilliseconds: Int64 = 0) {
         guard !isMuted else { return }
         let range = options.syncMicroseconds
         let wait = syncs ? networkRandom.between(range) : range.lowerBound
-        let cost = wait * 1_000 + Int64(bytes) * 2 + processes[current].storageDelay
+        let cost = wait * 1_000 + Int64(bytes) * 2 + processes[current].storageDelay + delayMilliseconds * 1_000_000
         let end = max(processes[current].storageUntil, time) + cost
         processes[current].storageUntil = end
         processes[current].storageOrders += 1

@@ -53,7 +53,9 @@ import Testing
 
     @Test("clients that move with writes in flight and reuse their xids are told their own outcomes")
     func moves() {
-        let sweep = MovingSweep(.everything, servers: .init(), clients: ()) { seed in
+        var servers = ReplicaServer.Setup()
+        servers.finishesInput = true
+        let sweep = MovingSweep(.everything, servers: servers, clients: ()) { seed in
             var options = SimulationOptions.drawn(seed: seed)
             options.safetyMilliseconds = 2_500
             return options
@@ -61,6 +63,15 @@ import Testing
         let report = sweep.run(1...Replay.seedCount(orElse: 3))
         #expect(report.failures.map(\.violation) == [])
         #expect(report.tallies["moves with writes in flight", default: 0] > 100)
+    }
+
+    @Test("No promise is broken beside an old Apache server, with clients that believe what Curator and kazoo believe")
+    func foreignParties() {
+        var servers = ReplicaServer.Setup()
+        servers.hasForeignParties = true
+        let report = ForeignSweep(.everything, servers: servers, clients: ()).run(1...Replay.seedCount(orElse: 4))
+        #expect(report.failures.map(\.violation) == [])
+        #expect(report.tallies["links that failed during a login", default: 0] > 0)
     }
 
     @Test("the same seed gives the same trace in two processes", .runs(.simulate))

@@ -18,6 +18,14 @@ import Testing
         #expect(!sweep.run(1...12, stopsAtFailure: true).failures.isEmpty)
     }
 
+    @Test("A connect response that restarts no timeout lets a foreign client trust its session after its end")
+    func answerWithoutExtension() {
+        var servers = ReplicaServer.Setup(planted: .answersWithoutExtending)
+        servers.hasForeignParties = true
+        let report = ForeignSweep(.none, servers: servers, clients: ()).run(1...20, stopsAtFailure: true)
+        #expect(report.failures.map(\.violation?.rule) == ["no session ends while its client may believe in it"])
+    }
+
     @Test("a client that is told a longer timeout than its session has believes in the session after its end")
     func longerTimeout() {
         let sweep = ClusterSweep(.expiries, servers: .init(planted: .tellsLongerTimeout), clients: .init())

@@ -17,13 +17,14 @@ from . import harness, jute, releases
 MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
            "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
-           "tls", "logins", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
+           "tls", "logins", "reconnections", "endings", "old_followers", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "metric_causes", "alerts", "recipe_views", "databases", "engines")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
-ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million")
+ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million",
+         "sasl-flapping", "words-once")
 #: These may have to build an earlier release, which would disturb other checks.
 ALONE += ("earlier", "elections-releases")
 
@@ -32,7 +33,8 @@ BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-kill
         "migration-restart")
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
-SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized")
+SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
+        "sasl-flapping", "words-once")
 
 
 class Check(typing.NamedTuple):

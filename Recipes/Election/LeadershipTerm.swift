@@ -28,7 +28,9 @@ public final class LeadershipTerm: Sendable {
     public var session: SessionID { hold.session }
 
     /// The time until which no other client can lead. Each reply that confirms the session extends it.
-    public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
+    ///
+    /// It lies in the past once the term has ended, and while a hand-over is in progress.
+    public var validUntil: ContinuousClock.Instant { hold.validUntil }
 
     /// Whether this client is still the leader, as far as it can know.
     public var isLeading: Bool { hold.isHeld }

@@ -26,7 +26,9 @@ public final class WorkerSlot: Sendable {
     public var path: String { hold.path }
 
     /// The time until which no other worker can hold the number. Each reply that confirms the session extends it.
-    public var validUntil: ContinuousClock.Instant { hold.client.validUntil }
+    ///
+    /// It lies in the past once the number is lost or released.
+    public var validUntil: ContinuousClock.Instant { hold.validUntil }
 
     /// Whether the number is held, as far as this client can know.
     public var isHeld: Bool { hold.isHeld }

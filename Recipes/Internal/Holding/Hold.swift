@@ -112,6 +112,20 @@ package final class Hold: Sendable {
     /// Whether the hold has not ended and the hold window is open, so that no other client can hold the lock now.
     package var isHeld: Bool { ending.value == nil && client.isHolding }
 
+    /// The time until which no other client can take over. All public types of hold report this value.
+    ///
+    /// The session's window can stay open or reopen after the hold has ended, and a loss is noticed only after it has
+    /// happened. An ended hold therefore reports the distant past, which vouches for no earlier time either.
+    package var validUntil: ContinuousClock.Instant {
+        // Read the window first, so that the result cannot include an extension from after the end of the hold.
+        let end = client.validUntil
+        return isValid ? end : .now.advanced(by: .seconds(-1 << 30))
+    }
+
+    /// Whether ``validUntil`` is in the future. During a hand-over it is not, because the successor can lead before
+    /// this client hears of it.
+    var isValid: Bool { !replacement.isHandingOver && isHeld }
+
     /// Whether the hold is live and `node` is the `Stat` of its node.
     func stands(for node: Stat) -> Bool {
         isLive && session == node.ephemeralOwner && token == FencingToken(node.czxid)

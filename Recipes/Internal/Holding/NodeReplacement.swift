@@ -16,6 +16,9 @@ struct NodeReplacement: ~Copyable, Sendable {
     /// Whether a hand-over or a downgrade may have deleted the node.
     var isInProgress: Bool { state.load(ordering: .acquiring) != .none }
 
+    /// Whether a candidate may have taken the leader's place.
+    var isHandingOver: Bool { state.load(ordering: .acquiring) == .handOver }
+
     /// Whether an ``Announcement`` may have deleted the node and created it again under the same name.
     var mayRecreateNode: Bool { isRecreationExpected.load(ordering: .acquiring) }
 }

@@ -144,6 +144,11 @@ extension Play {
             guard await program.pause(min(rest, pace)) else { break }
         }
         await release(number)
+        if !hold.isLive, hold.validUntil > .now {
+            program.process.tell {
+                $0.fail("a hold's validity ends with the hold", "\(hold.nodes[0].path) is still valid")
+            }
+        }
     }
 
     /// Does what only a holder may do, if this one believes that it holds.

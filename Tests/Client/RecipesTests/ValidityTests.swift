@@ -1,0 +1,85 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import TestFixtures
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+@Suite("The validity of holds", .onServer, .live)
+struct ValidityTests {
+    enum Ending: CaseIterable { case release, removal, lapse, close }
+
+    /// A hold of any kind, with the validity that its public type reports.
+    private struct Held: Sendable {
+        let hold: Hold
+        let validUntil: @Sendable () -> ContinuousClock.Instant
+    }
+
+    private func check(_ held: Held, through ending: Ending, _ live: Live) async throws {
+        let (hold, client) = (held.hold, held.hold.client)
+        #expect(held.validUntil() > .now)
+        switch ending {
+        case .release: await hold.release()
+        case .removal: try await live.connect().delete(hold.path)
+        // The monitor makes this call when the window closes. Here the session survives, and its window is open again.
+        case .lapse: hold.lose(.windowLapsed)
+        case .close: await client.driver.close()
+        }
+        _ = try await hold.waitForLoss()
+        #expect(client.isHolding == (ending != .close))
+        #expect(held.validUntil() < .now - client.sessionTimeout)
+    }
+
+    @Test(
+        "The validity of a grant, lease or term is in the past once it has ended, however it ends",
+        arguments: AnyRecipe.Kind.allCases, Ending.allCases)
+    func grants(_ kind: AnyRecipe.Kind, _ ending: Ending) async throws {
+        try await Live.run { live in
+            let held: Held
+            switch try await AnyRecipe(kind, live.connect(), at: live.path).acquire() {
+            case let grant as LockGrant: held = Held(hold: grant.hold) { grant.validUntil }
+            case let term as LeadershipTerm: held = Held(hold: term.hold) { term.validUntil }
+            default: throw ZooKeeperError(.unimplemented, message: "this table lacks the grant of \(kind)")
+            }
+            try await check(held, through: ending, live)
+        }
+    }
+
+    @Test("The validity of a worker number is in the past once its hold has ended", arguments: Ending.allCases)
+    func slots(_ ending: Ending) async throws {
+        try await Live.run { live in
+            let slot = try await WorkerSlots(live.connect(), at: live.path, count: 1).acquire()
+            try await check(Held(hold: slot.hold) { slot.validUntil }, through: ending, live)
+        }
+    }
+
+    @Test("The validity of a share is in the past once its hold has ended", arguments: Ending.allCases)
+    func shares(_ ending: Ending) async throws {
+        try await Live.run { live in
+            let partitioner = Partitioner(
+                try await live.connect(), at: live.path, member: "a", shares: ["p0"], settle: .zero)
+            let first = OneShot<LockGrant>()
+            let running = Task { try await partitioner.run { first.fire($0.grant) } }
+            defer { running.cancel() }
+            let grant = try await first.wait()
+            try await check(Held(hold: grant.hold) { grant.validUntil }, through: ending, live)
+        }
+    }
+
+    @Test("A term is not valid while it is offered to a candidate, and is valid again if the offer is not taken")
+    func handOver() async throws {
+        try await Live.run { live in
+            let election = MasterElection(try await live.connect(), at: live.path)
+            let term = try await election.campaign()
+            _ = try await live.connect().createProtected(live.path + "/latch-", mode: .ephemeralSequential)
+            let candidate = try await election.candidates()[1]
+            let wasValid = Shared<Bool?>(nil)
+            let duringOffer = StepTrigger(at: 1) { wasValid.change { $0 = term.validUntil > .now } }
+            #expect(
+                try await !duringOffer.observe { try await term.handOver(to: candidate, within: .milliseconds(20)) })
+            #expect(wasValid.value == false && term.validUntil > .now)
+        }
+    }
+}

@@ -12,6 +12,9 @@ import ConclaveSystem
 /// The signal cancels the body. When the body has ended, the client is closed and the call returns, so another replica
 /// can take over at once. A further signal, more than a second after the first, ends the process immediately.
 ///
+/// If the cancelled body throws an error of its own, the call throws that error, and the signal stays in force: the
+/// next call returns without running its body. A loop that restarts the service after errors therefore ends.
+///
 /// The call replaces the process's handlers of these two signals, and restores them before it returns. Omit
 /// `stopsOnSignal` if another package, such as swift-service-lifecycle, handles them.
 ///
@@ -33,7 +36,10 @@ public func withEnsembleClient(
 /// Runs `body`, and cancels it on SIGTERM or SIGINT. A cancellation that a signal has caused is not thrown.
 package func runUntilSignal(_ body: () async throws -> Void) async throws {
     let request = try ShutdownSignals.listen()
-    defer { ShutdownSignals.stopListening() }
+    // A caller that gets an error cannot tell that a signal has arrived, and may start the service again.
+    var throwsError = false
+    defer { ShutdownSignals.stopListening(leavingRequestPending: throwsError) }
+    guard request.value == nil else { return }
     let result: Result<Void, any Error> = await BorrowedClosure.lend {
         try await body()
     } to: { service in
@@ -45,5 +51,7 @@ package func runUntilSignal(_ body: () async throws -> Void) async throws {
             group.cancelAll()
         }
     }
-    if case .failure(let error) = result, request.value == nil || !error.isCancellation { throw error }
+    guard case .failure(let error) = result, request.value == nil || !error.isCancellation else { return }
+    throwsError = true
+    throw error
 }

@@ -35,6 +35,36 @@ struct SignalTests {
         }
     }
 
+    @Test(
+        "A service that restarts after errors ends if its error followed a signal, and runs again if it did not",
+        arguments: [true, false])
+    func restart(isSignalled: Bool) async {
+        if isSignalled {
+            await #expect(processExitsWith: .success) {
+                #expect(await Self.runsOfRestartedService(signal: SIGTERM) == 1)
+            }
+        } else {
+            await #expect(processExitsWith: .success) { #expect(await Self.runsOfRestartedService(signal: nil) == 3) }
+        }
+    }
+
+    /// Starts a failing service up to three times, until a call returns normally.
+    private static func runsOfRestartedService(signal: Int32?) async -> Int {
+        var runs = 0
+        for _ in 0..<3 {
+            let result: Void? = try? await withEnsembleClient(connectingTo: servers, stopsOnSignal: true) { _ in
+                runs += 1
+                if let signal {
+                    kill(getpid(), signal)
+                    try? await until { false }
+                }
+                throw CleanupFailure()
+            }
+            if result != nil { break }
+        }
+        return runs
+    }
+
     @Test("The library takes no signal unless it is asked to, and none after the call")
     func onlyWhenAsked() async {
         await #expect(processExitsWith: .signal(SIGTERM)) {

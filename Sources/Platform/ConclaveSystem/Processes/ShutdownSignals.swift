@@ -5,6 +5,8 @@ package enum ShutdownSignals {
     private struct State {
         var listeners = 0
         var request = OneShot<ContinuousClock.Instant>()
+        /// The number of listeners that have left without obeying the request. Each is expected to listen again.
+        var expectedListeners = 0
         var restoreActions: [@Sendable () -> Void] = []
     }
 
@@ -14,10 +16,13 @@ package enum ShutdownSignals {
     private static let state = Mutex(State())
 
     /// Begins to listen. The first signal fires the result, and a later one ends the process at once.
+    ///
+    /// The result has already fired if an earlier listener has left the request pending.
     package static func listen() throws(SystemError) -> OneShot<ContinuousClock.Instant> {
         try state.withLock { state throws(SystemError) in
             if state.listeners == 0 {
-                state = State(restoreActions: signals.map(Signals.saveAction))
+                if state.expectedListeners == 0 { state.request = OneShot() }
+                state.restoreActions = signals.map(Signals.saveAction)
                 try Signals.handle(signals) { [request = state.request] signal in
                     if let first = request.value, first.duration(to: .now) > repetitionWindow {
                         Signals.end(by: signal)
@@ -26,13 +31,17 @@ package enum ShutdownSignals {
                 }
             }
             state.listeners += 1
+            state.expectedListeners = max(0, state.expectedListeners - 1)
             return state.request
         }
     }
 
     /// Balances one call of ``listen()``. After the last one, the signals are handled as they were before.
-    package static func stopListening() {
+    ///
+    /// - Parameter leavingRequestPending: whether a request that has been made also applies to the next listener.
+    package static func stopListening(leavingRequestPending: Bool) {
         state.withLock { state in
+            if leavingRequestPending, state.request.value != nil { state.expectedListeners += 1 }
             state.listeners -= 1
             if state.listeners == 0 { for restore in state.restoreActions { restore() } }
         }

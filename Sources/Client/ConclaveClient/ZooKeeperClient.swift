@@ -130,8 +130,9 @@ public final class ZooKeeperClient: Sendable {
     /// Then the client finishes its repairs of persistent nodes, such as putting back the item of a cancelled `take`,
     /// again for at most the session's timeout. It reports each unfinished one as a `failed` ``RecipeEvent``.
     ///
-    /// If the connection is lost before the session has ended, the client tries for up to two seconds to reconnect and
-    /// end it. It does not wait if no server accepts connections, or if the session may already have expired.
+    /// If the connection is lost before the session has ended, or answers nothing for a second, the client tries for up
+    /// to two seconds to reconnect and end it. It does not wait if no server accepts connections, or if the session may
+    /// already have expired.
     ///
     /// Unsent calls fail with `closed`. If the server does not reply within three seconds, the method returns and the
     /// session is left to time out. On return, ``Options/instruments`` have received all events. This method may be
@@ -139,7 +140,7 @@ public final class ZooKeeperClient: Sendable {
     public func close() async {
         await scopes.drain(within: sessionTimeout, on: runtime)
         await cleaner.finishRepairs(within: sessionTimeout)
-        await driver.close()
+        await CloseRetry.close(driver)
         if driver.isCloseUnconfirmed, await !closeRetry.endSession(of: driver, through: access) {
             driver.sessionFile?.keepRecord()
         }

@@ -65,6 +65,24 @@ struct CloseRetryTests {
         #expect(left == (lostRepeats < 3 ? nil : FakeServer.session))
     }
 
+    @Test(
+        "A close that meets a silent connection is repeated on a new one, with or without an unanswered release",
+        arguments: [false, true])
+    func silentConnection(hasRelease: Bool) async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let (client, silent) = try await server.client()
+        let release = hasRelease ? Task { try await client.delete("/lock") } : nil
+        if hasRelease { _ = try await silent.request() }
+        async let closed: Void = client.close()
+        #expect(try await silent.request().body == .closeSession)
+        let (next, xid) = try await nextClose(at: server)
+        next.reply(xid)
+        await closed
+        if let release { await #expect(throws: ZooKeeperError.self) { try await release.value } }
+        silent.cut()
+    }
+
     @Test("Closing gives up on a server that accepts connections but never serves")
     func withoutQuorum() async throws {
         let server = try FakeServer()

@@ -3,8 +3,8 @@ import ConclaveSession
 import ConclaveSystem
 import Synchronization
 
-/// Ends a session on the servers after its client was closed without a reply, for example during an election.
-/// Otherwise the session would keep its locks until it expires.
+/// Ends a session on the servers after its client was closed without a reply, for example during an election or
+/// on a connection that has gone silent. Otherwise the session would keep its locks until it expires.
 ///
 /// Each attempt resumes the session with a new driver and closes it again. The original driver has ended by then, so
 /// the program's calls and holds end without delay, and none of its queued requests is sent.
@@ -16,8 +16,30 @@ final class CloseRetry: Sendable {
     /// The number of attempts. Within an attempt, the driver tries all servers with its usual backoff.
     private static let attemptLimit = 3
 
+    /// How long a close waits on a connection that answers nothing. The rest of the time is left for the attempts.
+    private static let silenceLimit = Duration.seconds(1)
+
     /// Concurrent callers share this task, which also keeps their cancellation away from the attempts.
     private let attempts = Mutex<Task<Bool, Never>?>(nil)
+
+    /// Closes a driver, and gives up its connection if that stops answering and the close can be repeated on another.
+    static func close(_ driver: SessionDriver) async {
+        let runtime = driver.runtime
+        // The close request will be in flight too.
+        let inFlight = driver.state.withLock { $0.machine.sentCount } + 1
+        let watchdog = Task.detached(executorPreference: runtime.executor) {
+            var unanswered = inFlight
+            while true {
+                try await runtime.sleep(for: silenceLimit)
+                let (left, mayRepeat) = driver.state.withLock { ($0.machine.sentCount, $0.closedWhileAliveAt != nil) }
+                guard mayRepeat else { return }
+                guard left < unanswered else { return abandon(driver) }
+                unanswered = left
+            }
+        }
+        defer { watchdog.cancel() }
+        await driver.close()
+    }
 
     /// Tries to end the session of a driver that has been closed.
     ///
@@ -60,7 +82,7 @@ final class CloseRetry: Sendable {
                 if let driver, !driver.state.withLock({ $0.hasOpenedConnection }) { abandon(driver) }
             }
             guard await client.isConnectedAgain() else { return client.state == .expired }
-            await driver.close()
+            await close(driver)
             if !driver.isCloseUnconfirmed { return true }
         }
         return false

@@ -12,7 +12,7 @@ struct TimedRelease: Sendable {
     func run(_ body: @escaping @Sendable () async -> Void) async {
         guard await BoundedWait.value(within: Self.limit, body) == nil else { return }
         console.errorLine(
-            "\(Tool.name): no server answers; \(path) will be released when the session expires"
+            "\(Tool.name): the server does not answer; \(path) will be released when the session is closed or expires"
         )
     }
 }

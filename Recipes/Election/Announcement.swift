@@ -5,8 +5,11 @@ import ConclaveCore
 ///
 /// If a latch may be watching, one transaction deletes the node and creates it again under the same name, which makes
 /// every library look again. Guarded writes and sequencers check only the name, so they stay valid. The term keeps its
-/// token, although the new node has another `czxid`. The same transaction therefore stores `<node name> <token>` in
-/// ``HandOver/recordName``. As after a hand-over, that write also raises later terms above the new `czxid`.
+/// token, although the new node has another `czxid`. For observers, the same transaction therefore stores a note,
+/// `<node name> <token>`, as the data of the election's node. The note is no child, because Curator takes every child
+/// for a candidate.
+///
+/// Observers of earlier releases report the new `czxid` as the token, so the next leader raises its term above it.
 struct Announcement {
     let hold: Hold
     let identity: [UInt8]
@@ -32,35 +35,66 @@ struct Announcement {
     }
 
     private func recreate(_ node: CandidateNode) async throws(ZooKeeperError) {
-        let (recordPath, record) = (node.sibling(HandOver.recordName), Array("\(node.name.text) \(hold.token)".utf8))
-        // The separate write gives the node a version above 0, which tells readers to look for the record.
+        // The separate write gives the node a version above 0, which tells readers to look for the note.
         let replacement: [WriteOperation] = [
             .delete(node.path), .create(node.path, [], mode: .ephemeral, acl: acl), .setData(node.path, identity),
         ]
         hold.expectRecreation()
-        var recordExists = true
-        for _ in 0..<RecipeLimits.attempts.value {
-            let store: WriteOperation =
-                recordExists ? .setData(recordPath, record) : .create(recordPath, record, acl: acl)
-            do {
+        let obstacle: String
+        do throws(ZooKeeperError) {
+            let election = try await hold.client.data(at: node.parent)
+            if election.bytes.isEmpty || Note(election.bytes) != nil {
+                let note = Array("\(node.name.text) \(hold.token)".utf8)
+                let store = WriteOperation.setData(node.parent, note, version: election.stat.version)
                 return _ = try await hold.guarded(replacement + [store])
-            } catch let error where error.path == recordPath && [.noNode, .nodeExists].contains(error.code) {
-                recordExists.toggle()
             }
+            obstacle = "the election's node holds other data"
+        } catch let error where error.path == node.parent && [.noAuth, .badVersion, .noNode].contains(error.code) {
+            // Another announcement of this term may have stored the same note. Otherwise the node cannot take it.
+            obstacle = error.description
         }
-        throw ZooKeeperError(.badVersion, path: recordPath, message: "another client changed the node repeatedly")
+        _ = try await hold.guarded(replacement)
+        guard try await Self.notedToken(of: node, with: hold.client) == nil else { return }
+        node.warn(
+            "observers see a higher token than the leader's, which could not be stored: \(obstacle)",
+            through: hold.client)
     }
 
-    /// Returns the fencing token of the first contender, for an observer: the recorded token if an announcement
-    /// re-created the node, and otherwise its `czxid`. It costs a request only if a leader's node has been written.
+    /// The token of a leader that has replaced its node.
+    private struct Note {
+        let name: String
+        let token: FencingToken
+
+        init?(_ bytes: [UInt8]) {
+            let words = String(decoding: bytes, as: UTF8.self).split(separator: " ").map(String.init)
+            guard words.count == 2, ContenderName(words[0])?.isCandidate == true, let token = FencingToken(words[1])
+            else { return nil }
+            (name, self.token) = (words[0], token)
+        }
+    }
+
+    /// Returns the zxid at which an announcement last replaced a leader's node, or `nil` if none has.
+    static func latestReplacement(in election: String, with client: ZooKeeperClient) async throws(ZooKeeperError)
+        -> Zxid?
+    {
+        guard let node = try await client.dataIfPresent(at: election), Note(node.bytes) != nil else { return nil }
+        return node.stat.mzxid
+    }
+
+    /// Returns the fencing token of the first contender, for an observer: the noted token if an announcement re-created
+    /// the node, and otherwise its `czxid`. It costs a request only if a leader's node has been written.
     static func token(ofNodeAt path: String, _ stat: Stat, with client: ZooKeeperClient) async throws(ZooKeeperError)
         -> FencingToken
     {
-        guard stat.version > 0, let node = CandidateNode(at: path),
-            case let record?? = try await client.dataOfMany([node.sibling(HandOver.recordName)]).first
-        else { return FencingToken(stat.czxid) }
-        let words = String(decoding: record.bytes, as: UTF8.self).split(separator: " ").map(String.init)
-        guard words.count == 2, words[0] == node.name.text else { return FencingToken(stat.czxid) }
-        return FencingToken(words[1]) ?? FencingToken(stat.czxid)
+        guard stat.version > 0, let node = CandidateNode(at: path) else { return FencingToken(stat.czxid) }
+        return try await notedToken(of: node, with: client) ?? FencingToken(stat.czxid)
+    }
+
+    private static func notedToken(of node: CandidateNode, with client: ZooKeeperClient) async throws(ZooKeeperError)
+        -> FencingToken?
+    {
+        // Release a745ac62 stores the note in the hand-over record.
+        let places = try await client.dataOfMany([node.parent, node.sibling(HandOver.recordName)])
+        return places.compactMap { $0.flatMap { Note($0.bytes) } }.first { $0.name == node.name.text }?.token
     }
 }

@@ -67,10 +67,16 @@ package struct CandidateNode: Sendable {
         if let successor = children.names.compactMap(ContenderName.init).filter({ $0.isCandidate && name < $0 }).min() {
             return ContenderMarks.hasMarkedID(successor.text.utf8) ? [.check(sibling(successor.text))] : nil
         }
-        // A transaction cannot check directly that no child was added. But a sequential node gets the expected number
-        // only if none was, so the transaction creates such a node and deletes it by the expected name.
-        let probe = sibling("probe-")
-        let expected = ContenderName.digits(of: SequentialName.nextNumber(below: children.stat))
+        return Self.checkThatNoneHasJoined(parent, since: children.stat, acl: acl)
+    }
+
+    /// Returns operations that fail with `noNode` if the election has gained a child since it had the given `Stat`.
+    ///
+    /// A transaction cannot check that directly. But a sequential node gets the expected number only if no child was
+    /// added, so the operations create such a node and delete it by the expected name.
+    static func checkThatNoneHasJoined(_ election: String, since stat: Stat, acl: [ACL]) -> [WriteOperation] {
+        let probe = NodePath.text(of: "probe-", below: election)
+        let expected = ContenderName.digits(of: SequentialName.nextNumber(below: stat))
         return [.create(probe, [], mode: .ephemeralSequential, acl: acl), .delete(probe + expected)]
     }
 

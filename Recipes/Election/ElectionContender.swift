@@ -14,6 +14,22 @@ final class ElectionContender: QueueContender {
     private var isTakeoverRefused = false
     /// The name of the node that a term renewal in progress may have created.
     private var renewal: ContenderName?
+    /// Whether the candidate has waited without getting a receipt, so that a leader may have replaced its node since.
+    private var mayFollowAnnouncement = false
+    /// How often a listing has lacked this candidate's node.
+    private var removals = 0
+
+    /// Queues again however often the node is deleted, because every ``TermChange`` beside a latch deletes it.
+    override func acquire() async throws(ZooKeeperError) -> Hold? {
+        while true {
+            removals = 0
+            do {
+                return try await super.acquire()
+            } catch let error where error.code == .noNode && removals >= RecipeLimits.attempts.value {
+                continue
+            }
+        }
+    }
 
     override func listed(_ names: [String], special: [String], for own: ContenderName) {
         (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
@@ -32,6 +48,7 @@ final class ElectionContender: QueueContender {
         let isFirst = try await super.wait(&own, behind: predecessor)
         // A predecessor gives a receipt only if its term is lower than this candidate's, so no renewal is needed.
         if isFirst { hasHandOverRecord = false }
+        mayFollowAnnouncement = !isFirst
         return isFirst
     }
 
@@ -40,12 +57,13 @@ final class ElectionContender: QueueContender {
         let new = mayHaveTakenOver ? try await find(id.next) : nil
         mayHaveTakenOver = false
         if let new { (own, id) = (Node(name: new.name, czxid: new.czxid, isReplacement: true), id.next) }
+        if new == nil { removals += 1 }
         return new != nil
     }
 
     override func prepareGrant(_ own: inout Node) async throws(ZooKeeperError) -> Outcome {
         let outcome = try await super.prepareGrant(&own)
-        guard outcome == .first, hasHandOverRecord else { return outcome }
+        guard outcome == .first, hasHandOverRecord || mayFollowAnnouncement else { return outcome }
         guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else { return .first }
         renewal = successor
         let renewed = try await renewTerm(own, as: successor)
@@ -69,9 +87,9 @@ final class ElectionContender: QueueContender {
         let new = node(HandOver.successor(of: leader, attempt: id.next))
         mayHaveTakenOver = true
         do throws(ZooKeeperError) {
-            let results = try await client.transaction(replacing([offer, leader.text, own.name.text], by: new))
-            (mayHaveTakenOver, id) = (false, id.next)
-            guard case .dataSet(let stat)? = results.last else { throw ZooKeeperError(.protocolViolation, path: new) }
+            let replaced = [offer, leader.text, own.name.text]
+            let stat = try await TermChange(attempt: attempt, identity: identity, replaced: replaced, new: new).commit()
+            (mayHaveTakenOver, mayFollowAnnouncement, id) = (false, false, id.next)
             return try accept(new, stat).map { Node(name: $0.name, czxid: $0.czxid, isReplacement: true) }
         } catch {
             if error.isOutcomeUnknown || error.isSessionOver || error.code.isWorthReconnecting { throw error }
@@ -82,22 +100,13 @@ final class ElectionContender: QueueContender {
         }
     }
 
-    /// Returns a transaction that deletes the children `names`, creates `new` and updates the hand-over record. Its
-    /// last write serves to get the new node's `Stat`, which a create inside a transaction does not return.
-    private func replacing(_ names: [String], by new: String) -> [WriteOperation] {
-        let create = WriteOperation.create(new, identity, mode: .ephemeral, acl: attempt.acl)
-        let record = WriteOperation.setData(node(HandOver.recordName), [])
-        return names.map { .delete(node($0)) } + [create, record, .setData(new, identity)]
-    }
-
-    /// Makes this candidate's term higher than the term of the latest hand-over.
+    /// Makes this candidate's term higher than every token that a hand-over or an announcement has put before it.
     ///
-    /// A node that is older than the hand-over is replaced by a new node with the same sequence number. If the node is
-    /// newer, so are all nodes behind it, and the hand-over record is deleted.
+    /// A node that is older than either is replaced by a new node with the same sequence number.
     ///
     /// - Returns: the node with which to lead, or `nil` if another client has deleted the candidate's node.
     private func renewTerm(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Node? {
-        let (old, new, recordPath) = (node(own.name.text), node(successor.text), node(HandOver.recordName))
+        let (old, new) = (node(own.name.text), node(successor.text))
         var current = own
         // After a lost reply or a lapsed hold window, the old node, the new node or neither may exist.
         var isCertain = true
@@ -110,35 +119,33 @@ final class ElectionContender: QueueContender {
                         return nil
                     }
                 }
-                if current.name == own.name, let record = try await client.exists(recordPath) {
-                    if own.czxid < record.mzxid {
-                        let results = try await client.transaction(replacing([own.name.text], by: new))
-                        guard case .dataSet(let stat)? = results.last else {
-                            throw ZooKeeperError(.protocolViolation, path: new)
-                        }
-                        current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
-                    } else if own.czxid > record.mzxid {
-                        attempt.client.cleaner.repair("remove the record of a hand-over", at: attempt.path) {
-                            client throws(ZooKeeperError) in
-                            do throws(ZooKeeperError) {
-                                try await client.delete(recordPath, version: record.version)
-                            } catch let error where error.code == .noNode || error.code == .badVersion {
-                                // Another client has deleted the record, or a later term has updated it.
-                            }
-                        }
-                    }
+                if current.name == own.name, let stat = try await replaceIfOvertaken(own, by: new) {
+                    current = Node(name: successor, czxid: stat.czxid, isReplacement: true)
                 }
                 if try await attempt.isWindowOpen() { return current }
                 isCertain = false
             } catch {
-                if error.code == .noNode {
-                    // If only the record is missing, there is no hand-over left whose term must be exceeded.
-                    guard error.path == recordPath else { return nil }
-                    continue
-                }
+                if error.code == .noNode { return nil }
                 isCertain = false
                 try await attempt.recover(from: error)
             }
         }
+    }
+
+    /// Replaces the candidate's node if it is older than the latest hand-over or announcement, and returns the new
+    /// node's `Stat`. If the node is newer, so are all nodes behind it, and the hand-over record is deleted.
+    private func replaceIfOvertaken(_ own: Node, by new: String) async throws(ZooKeeperError) -> Stat? {
+        let record = hasHandOverRecord ? try await client.exists(node(HandOver.recordName)) : nil
+        let announcement =
+            mayFollowAnnouncement ? try await Announcement.latestReplacement(in: attempt.path, with: client) : nil
+        let followsAnnouncement = own.czxid < announcement ?? .zero
+        if followsAnnouncement || own.czxid < record?.mzxid ?? .zero {
+            return try await TermChange(attempt: attempt, identity: identity, replaced: [own.name.text], new: new)
+                .commit(isBesideLatch: followsAnnouncement)
+        }
+        if let record, own.czxid > record.mzxid {
+            HandOver.removeRecord(of: attempt.path, version: record.version, with: client)
+        }
+        return nil
     }
 }

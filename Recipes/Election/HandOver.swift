@@ -11,10 +11,25 @@ import ConclaveCore
 /// The candidate accepts with one transaction, which deletes the offer, the leader's node and the candidate's node, and
 /// creates a new node with the leader's sequence number. So there is exactly one lowest node at every zxid. The new
 /// term is that transaction's zxid, which is higher than the creation zxids of the waiting candidates. When their turn
-/// comes, they see `handed-over` and re-create their nodes at the same place, so terms still increase.
+/// comes, they see `handed-over` and re-create their nodes at the same place, so terms still increase. Beside Curator
+/// they rejoin at once instead; see ``TermChange``.
 package enum HandOver {
     /// The child that records the last hand-over. Its name does not end in a number, so it does not contend.
     package static let recordName = "handed-over"
+
+    /// Deletes the record of an election in the background, if it still has this version.
+    ///
+    /// - Returns: a task that ends after the first attempt.
+    @discardableResult
+    static func removeRecord(of election: String, version: Int32, with client: ZooKeeperClient) -> Task<Void, Never> {
+        client.cleaner.repair("remove the record of a hand-over", at: election) { client throws(ZooKeeperError) in
+            do throws(ZooKeeperError) {
+                try await client.delete(NodePath.text(of: recordName, below: election), version: version)
+            } catch let error where error.code == .noNode || error.code == .badVersion {
+                // Another client has deleted the record, or a later term has updated it.
+            }
+        }
+    }
 
     /// The name of an offer from the leader to the candidate.
     package static func offerName(from leader: String, to candidate: String) -> String? {

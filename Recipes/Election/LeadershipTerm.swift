@@ -77,8 +77,8 @@ public final class LeadershipTerm: Sendable {
     /// candidate does not take over, this client remains the leader. Fencing tokens keep increasing across a hand-over.
     ///
     /// If the client directly behind the candidate could be Curator's `LeaderLatch`, the candidate first moves to the
-    /// end of the queue. It stays there if it does not take over. `docs/Upgrading.md` says which other clients look
-    /// like a latch.
+    /// end of the queue. It stays there if it does not take over. If any other waiting client could be a latch, all
+    /// waiting clients rejoin the election, in any order. `docs/Upgrading.md` says which clients look like a latch.
     ///
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.
@@ -87,7 +87,7 @@ public final class LeadershipTerm: Sendable {
     ///   candidate is gone or has not answered in time.
     /// - Throws: `badArguments` for a candidate of another election or library; `holdLost` if the term had ended;
     ///   `cancelled`, after which the candidate may still take over.
-    /// - Cost: 8 requests for the leader and 4 for the candidate. Each candidate that is waiting now needs 2 more when
+    /// - Cost: 8 requests for the leader and 5 for the candidate. Each candidate that is waiting now needs 4 more when
     ///   its own term begins.
     public func handOver(
         to candidate: Contender, within timeout: Duration = .seconds(5)

@@ -20,6 +20,11 @@ struct LeaderLatchTests {
         return (node.path, try await client.watchData(at: predecessor).change)
     }
 
+    /// The children that Curator lists as participants although they are no candidates.
+    private static func phantoms(_ live: Live, _ client: ZooKeeperClient) async throws -> [String] {
+        try await live.names(with: client).filter { ContenderName($0)?.isCandidate != true }
+    }
+
     @Test("An announcement makes a latch look again, and the term, its token and its sequencer stay valid")
     func announce() async throws {
         try await Live.run { live in
@@ -40,12 +45,14 @@ struct LeaderLatchTests {
             try await client.transaction(sequencer.checks(using: client))
             try await term.guarded([])
             #expect(term.isLeading)
+            #expect(try await Self.phantoms(live, client) == [])
 
             // An earlier release takes the czxid of the node for the token.
             let seenByEarlierRelease = FencingToken(try #require(try await client.exists(term.path)).czxid)
             try await client.delete(latch.path)
             await term.resign()
             #expect(try await next.value.token > seenByEarlierRelease)
+            #expect(try await Self.phantoms(live, client) == [])
         }
     }
 
@@ -105,6 +112,7 @@ struct LeaderLatchTests {
             #expect(isTaken != isCandidateLatch && term.isLeading == isCandidateLatch)
             #expect(try await latch.watch.fired().kind == .deleted)
             if let chosen { #expect(try await chosen.value.token > term.token) }
+            #expect(try await Self.phantoms(live, client) == [])
         }
     }
 
@@ -151,6 +159,98 @@ struct LeaderLatchTests {
             await term.resign()
             #expect(try await latch.watch.fired().kind == .deleted)
             #expect(recorder.recipes.values.count { $0.level == .warning } == 1)
+        }
+    }
+
+    @Test("A hand-over past a latch makes all waiting candidates rejoin, so that tokens rise without a record")
+    func handOverPastLatch() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let latch = try await Self.joinAsLatch(live, behind: term.path)
+            let passed = try await LiveHandOverTests.candidate(live, "passed")
+            try await Live.waitUntil(3, contendAt: live.path, with: client)
+            let chosen = try await LiveHandOverTests.candidate(live, "chosen")
+            try await Live.waitUntil(4, contendAt: live.path, with: client)
+            #expect(try await term.handOver(to: election.candidates()[3], within: .seconds(60)))
+            let second = try await chosen.value
+            #expect(try await latch.watch.fired().kind == .deleted)
+            #expect(try await client.exists(latch.path) == nil)
+            #expect(try await Self.phantoms(live, client) == [])
+
+            // An earlier release leads with the czxid of the node that it waited with.
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            #expect(try await election.candidates()[1].token > second.token)
+            await second.resign()
+            #expect(try await passed.value.token > second.token)
+        }
+    }
+
+    @Test(
+        "A hand-over deletes the waiting candidates up to the limit, and writes the record for more",
+        arguments: [TermChange.rejoinLimit, TermChange.rejoinLimit + 1])
+    func rejoinLimit(latches: Int) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            for _ in 0..<latches {
+                _ = try await client.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
+            }
+            let chosen = try await LiveHandOverTests.candidate(live, "chosen")
+            try await Live.waitUntil(latches + 2, contendAt: live.path, with: client)
+            let candidate = try #require(try await election.candidates(limit: latches + 2).last)
+            #expect(try await term.handOver(to: candidate, within: .seconds(60)))
+            let next = try await chosen.value
+            let others = try await live.names(with: client).count - 1
+            #expect(others == (latches > TermChange.rejoinLimit ? latches + 1 : 0))
+            await next.resign()
+        }
+    }
+
+    @Test("A candidate whose node is deleted more often than a lock's contender tolerates still leads in the end")
+    func oftenPassedOver() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let passed = try await LiveHandOverTests.candidate(live, "passed")
+            for _ in 0...RecipeLimits.attempts.value {
+                try await Live.waitUntil(2, contendAt: live.path, with: client)
+                try await client.delete(election.candidates()[1].path)
+            }
+            await term.resign()
+            #expect(try await passed.value.token > term.token)
+        }
+    }
+
+    @Test("An announcement keeps other data in the election's node, and warns that it could not store its token")
+    func occupiedParent() async throws {
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let client = try await live.connect(options: recorder.options)
+            try await client.create(live.path, Array("mine".utf8))
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let latch = try await Self.joinAsLatch(live, behind: term.path)
+            try await term.announce("new")
+            #expect(try await latch.watch.fired().kind == .deleted)
+            #expect(try await client.data(at: live.path).bytes == Array("mine".utf8))
+            #expect(try await election.leader()?.identity == "new" && term.isLeading)
+            #expect(recorder.recipes.values.count { $0.level == .warning } == 1)
+        }
+    }
+
+    @Test("An observer finds the token that a leader of release a745ac62 has stored in the hand-over record")
+    func earlierNote() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            try await client.create(live.path, [])
+            let leader = try await client.createProtected(live.path + "/latch-", mode: .ephemeralSequential).path
+            try await client.setData(at: leader, to: [])
+            try await client.create(live.path + "/handed-over", Array("\(NodeName(ofNodeAt: leader).text) 1".utf8))
+            #expect(try await MasterElection(client, at: live.path).leader()?.token.rawValue == 1)
         }
     }
 }

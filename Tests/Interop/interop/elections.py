@@ -1,6 +1,7 @@
 """Makes each call of a lock or an election beside Curator, kazoo and earlier releases.
 
-After the call, every contender must still get its turn, one at a time. docs/CornerCases.md has the table.
+After the call, every contender must still get its turn, one at a time, and Curator must list only real candidates.
+docs/CornerCases.md has the table.
 """
 
 import itertools
@@ -79,6 +80,13 @@ class Queue:
         watchers = re.search(rf"^{self.path}/{names[-2]}\n((?:\t.*\n)+)", harness.word(self.server.port, "wchp"), re.MULTILINE)
         return watchers and f"0x{owner:x}" in watchers[1].split()
 
+    def phantoms(self):
+        """The children that are no contenders. Curator lists every child as a participant."""
+        observer = open_session(self.server.port)
+        error, answer = observer.ask(GET_CHILDREN, path_watch_(self.path))
+        observer.close_session()
+        return [] if error else [name for name in answer[0] if not name[-10:].isdigit()]
+
     def leave(self, position):
         self.contenders.pop(position).release()
 
@@ -149,7 +157,10 @@ def check_libraries(make_server):
                         description = f"{name} in the {recipe} {order} beside {library}'s {kind}"
                         queue = Queue(server, [entries[letter] for letter in order])
                         expect_equal(call(queue), result, description)
-                        list(queue.turns(description))
+                        for _ in queue.turns(description):
+                            if library == "curator":
+                                expect_equal(queue.phantoms(), [], f"other children after {description}")
+                        expect_equal(queue.phantoms(), [], f"children that are left after {description}")
                         count += 1
                 ours.end()
                 theirs.end()
@@ -171,6 +182,14 @@ def check_releases():
                 tokens = [int(queue.contenders[0].ask("token"))]
                 expect_equal(queue.hand_over(position), "true", description)
                 tokens += [int(leader.ask("token")) for leader in queue.turns(description)]
+                expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
+                count += 1
+            for entries in itertools.product((present, old), repeat=3):
+                description = f"an announcement among {[library for _, library, _ in (present, *entries)]}"
+                queue = Queue(server, (present, *entries))
+                expect_equal(queue.contenders[0].ask("announce", "news"), "true", description)
+                expect_equal(queue.phantoms(), [], f"other children after {description}")
+                tokens = [int(leader.ask("token")) for leader in queue.turns(description)]
                 expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
                 count += 1
     return f"{count} combinations"

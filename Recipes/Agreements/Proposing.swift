@@ -64,6 +64,8 @@ struct Proposing: Sendable {
             return true
         }
         if case .failure(let error) = result, error.isCancellation, !Task.isCancelled { throw unknown }
+        // The participants may still commit a change that has reached them.
+        if case .failure(let error as ZooKeeperError) = result { throw error.afterWrite(if: storedEnd.value != nil) }
         return try result.get()
     }
 

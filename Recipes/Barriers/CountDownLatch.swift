@@ -118,7 +118,7 @@ public struct CountDownLatch: Sendable {
                         // just created, because a rejected call must not keep counting.
                         if isMade, let node { attempt.removePersistent(node) }
                         throw error
-                    default: try await attempt.recover(from: error)
+                    default: try await attempt.recover(from: error.afterWrite(if: isMade))
                     }
                 }
             }

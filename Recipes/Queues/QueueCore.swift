@@ -113,7 +113,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 }
                 guard isPut else { return false }
             } catch {
-                guard error.code == .badArguments, !(error.underlying is UnknownOutcome) else { throw error }
+                guard error.code == .badArguments, !error.isOutcomeUnknown else { throw error }
                 guard creates.count > 1 else { throw oversizeError(of: rest.first?.count ?? 0, error) }
                 // The batch may exceed these servers' request size limit although each item fits, so halve the batch.
                 countLimit = creates.count / 2
@@ -199,7 +199,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
             if case .created(let path, _)? = results?.last { sequence = ContenderName(path)?.sequence }
             for ticket in sent { ticket.answer(.success(sequence)) }
         } catch {
-            if sent.count > 1, !error.isOutcomeUnknown, !error.isSessionOver, !(error.underlying is UnknownOutcome) {
+            if sent.count > 1, !error.isOutcomeUnknown, !error.isSessionOver {
                 for ticket in sent where ticket.isAwaited { await put([ticket]) }
             } else {
                 for ticket in sent { ticket.answer(.failure(error)) }
@@ -851,8 +851,8 @@ final class QueueCore<Item: QueueItem>: Sendable {
     ///     restored in the background.
     ///   - operations: called each time the transaction is sent.
     /// - Returns: the results; `nil` if the transaction was applied but its reply was lost.
-    /// - Throws: an error with ``UnknownOutcome`` as its cause if the transaction may have been applied and the error
-    ///   code does not imply that.
+    /// - Throws: an error whose outcome is unknown if the transaction may have been applied. If the session has
+    ///   expired, its cause is ``UnknownOutcome``, which keeps the call from being repeated on the next session.
     private func performOnce(
         padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
@@ -895,10 +895,9 @@ final class QueueCore<Item: QueueItem>: Sendable {
             } else {
                 marks.giveBack(mark)
             }
-            guard mayBeDone, error.code == .sessionExpired || !error.isOutcomeUnknown && !error.isSessionOver else {
-                throw error
-            }
+            guard mayBeDone, error.code == .sessionExpired else { throw error.afterWrite(if: mayBeDone) }
             throw ZooKeeperError(error.code, path: error.path, message: error.message, underlying: UnknownOutcome())
+                .afterWrite()
         }
     }
 
@@ -955,7 +954,8 @@ final class QueueCore<Item: QueueItem>: Sendable {
             code, path: settings.path,
             message: skipped.map {
                 "\(code.explanation); \($0.text) is too large to claim and can only be taken"
-            })
+            }
+        ).afterWrite(if: error.mayHaveWritten)
     }
 }
 

@@ -152,11 +152,11 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     if isOpen { try await work() }
                     settled.fire(())
                 } catch {
-                    if !error.code.isWorthReconnecting, error.code != .cancelled { settled.fire(()) }
-                    // If the servers rejected the transaction, delete the claim anyway, or it would block any item of
-                    // this name.
-                    let isRefused = !error.code.isWorthReconnecting && !error.isOutcomeUnknown && !error.isSessionOver
-                    if isRefused { client.cleaner.deleteIfOwned(path, incarnation: claimed) }
+                    guard !error.code.isWorthReconnecting, error.code != .cancelled else { throw error }
+                    settled.fire(())
+                    // The transaction is not sent again, so delete the claim anyway, or it would block any item of this
+                    // name.
+                    if !error.isSessionOver { client.cleaner.deleteIfOwned(path, incarnation: claimed) }
                     throw error
                 }
             }

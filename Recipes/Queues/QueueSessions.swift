@@ -45,8 +45,13 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     func put(_ items: [Item], at place: ItemPlace, timeout: Duration?) async throws {
         let prefix = try core.prefix(for: place)
         var rest = try payloads(of: items)
-        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
-            try await core.put(&rest, prefix: prefix, waitPolicy) ? () : nil
+        do throws(ZooKeeperError) {
+            try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
+                try await core.put(&rest, prefix: prefix, waitPolicy) ? () : nil
+            }
+        } catch {
+            // Earlier batches stay in the queue.
+            throw error.afterWrite(if: rest.count < items.count)
         }
     }
 

@@ -34,6 +34,8 @@ final class Attempt {
     /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
     private var hasToldWaiting = false
+    /// Whether the reply to one of the attempt's writes was lost. Every error that ends the attempt then says so.
+    private var mayHaveWritten = false
     /// The watches that can end a wait, allocated on first use.
     private var watches: ArmedWatches?
     /// The parent that was last created, and how many times in a row since the last wait. This bounds the retries.
@@ -76,6 +78,7 @@ final class Attempt {
         var client =
             waits && afterLoss == .ends && deadline.isAsked
             ? try await source.connectedSession(by: deadline, for: path) : source.session
+        var mayHaveWritten = false
         while true {
             do throws(ZooKeeperError) {
                 return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, body)
@@ -84,6 +87,8 @@ final class Attempt {
                 if error.code == .badArguments, let violation = NodePath(path).violation {
                     throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
                 }
+                let error = error.afterWrite(if: mayHaveWritten)
+                mayHaveWritten = error.mayHaveWritten
                 guard afterLoss == .restarts, waits else { throw error }
                 client = try source.successor(of: client, after: error)
             }
@@ -104,8 +109,10 @@ final class Attempt {
             do throws(ZooKeeperError) {
                 return try await body(attempt)
             } catch {
+                let error = error.afterWrite(if: attempt.mayHaveWritten)
                 guard error.code == .cancelled else { throw error }
                 throw ZooKeeperError(expiry.isSet ? .deadlineExceeded : .cancelled, path: path)
+                    .afterWrite(if: error.mayHaveWritten)
             }
         }
     }
@@ -119,11 +126,14 @@ final class Attempt {
     ///
     /// Other errors, including cancellation, are rethrown. A non-blocking attempt rethrows all errors.
     func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
+        if error.mayHaveWritten { mayHaveWritten = true }
         var error = error
         while true {
-            guard error.code.isWorthReconnecting, !isTry, !isImmediate else { throw error }
-            try await client.awaitConnection(for: path)
+            guard error.code.isWorthReconnecting, !isTry, !isImmediate else {
+                throw error.afterWrite(if: mayHaveWritten)
+            }
             do throws(ZooKeeperError) {
+                try await client.awaitConnection(for: path)
                 return try await client.sync(path)
             } catch let next {
                 error = next

@@ -89,7 +89,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
             task.cancel()
             return try await ticket.outcome.outcome().get()
         }
-        guard let result = ticket.outcome.value else { throw ZooKeeperError(.cancelled) }
+        guard let result = ticket.outcome.value else { throw ZooKeeperError(.cancelled).afterWrite() }
         return try result.get()
     }
 

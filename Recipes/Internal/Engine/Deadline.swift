@@ -76,7 +76,7 @@ struct Deadline: Sendable {
         if expiry.isSet, case .disconnection(_, let path) = end, case .failure(let error) = result,
             error.code == .deadlineExceeded
         {
-            throw ZooKeeperError.noConnectionForTry(at: path)
+            throw ZooKeeperError.noConnectionForTry(at: path).afterWrite(if: error.mayHaveWritten)
         }
         return try result.get()
     }

@@ -136,11 +136,14 @@ struct LastingNode: Sendable {
                 try await keep(stat)
             }
         } catch {
-            guard error.code != .noNode, !error.isOutcomeUnknown, !error.isSessionOver else { throw error }
+            guard error.code != .noNode, !error.isOutcomeUnknown, !error.isSessionOver else {
+                throw error.afterWrite()
+            }
             throw ZooKeeperError(
                 .connectionLoss, path: path,
                 message: "the value was written, but may be deleted with its container: \(error.message)",
-                underlying: error)
+                underlying: error
+            ).afterWrite()
         }
         return stat
     }

@@ -1,8 +1,7 @@
 /// The error type of both clients and servers. It has a code, the affected path, a message and an optional underlying
 /// error.
 ///
-/// ``Code/connectionLoss`` and ``Code/operationTimeout`` mean that the **outcome is unknown**: a write may or may not
-/// have happened.
+/// The code alone does not say whether a failed write has taken effect. Ask ``isOutcomeUnknown``.
 public struct ZooKeeperError: Error, Sendable {
     /// An error code of the ZooKeeper protocol. Servers may send codes that have no name here.
     public struct Code: RawRepresentable, Hashable, Sendable {
@@ -16,6 +15,8 @@ public struct ZooKeeperError: Error, Sendable {
 
     /// The code that identifies the kind of error.
     public let code: Code
+    /// Whether the failed call sent a write that may have taken effect, whatever the code is.
+    package private(set) var mayHaveWritten: Bool
     /// The path concerned, as the caller wrote it, or `nil` if there is none.
     public let path: String?
     /// A human-readable explanation.
@@ -29,11 +30,24 @@ public struct ZooKeeperError: Error, Sendable {
         self.path = path
         self.message = message ?? code.explanation
         self.underlying = underlying
+        mayHaveWritten = (underlying as? ZooKeeperError)?.mayHaveWritten ?? false
     }
 
     /// Whether the operation may have taken effect although it threw.
+    ///
+    /// This is true for `connectionLoss`, `operationTimeout`, `requestTimeout` and `cancelled`. With any other code it
+    /// is true if the call had sent a write whose reply is missing or unreadable, for example when the session ended
+    /// or a recipe's timeout passed.
     public var isOutcomeUnknown: Bool {
-        code == .connectionLoss || code == .operationTimeout || code == .requestTimeout || code == .cancelled
+        mayHaveWritten || code == .connectionLoss || code == .operationTimeout || code == .requestTimeout
+            || code == .cancelled
+    }
+
+    /// Returns this error with an unknown outcome if `mayHaveWritten` is true. An unknown outcome stays unknown.
+    package func afterWrite(if mayHaveWritten: Bool = true) -> ZooKeeperError {
+        var error = self
+        if mayHaveWritten { error.mayHaveWritten = true }
+        return error
     }
 
     /// Whether the session is over, so that no later call on the same client can succeed.

@@ -29,15 +29,26 @@ extension SessionDriver {
 
     func error(_ outcome: RequestOutcome, _ attempted: String, _ path: String?) -> ZooKeeperError {
         switch outcome {
-        case .reply:
-            return ZooKeeperError(
-                .protocolViolation, path: path, message: "\(attempted): unexpected reply type")
+        case .reply(let body):
+            return unexpected(body, attempted, path)
         case .refused(let code):
+            // Apache's servers also send `marshallingError` if they fail to build the reply to a write that they have
+            // applied.
             return ZooKeeperError(code, path: path, message: "\(attempted): \(code.explanation)")
+                .afterWrite(if: code == .marshallingError && !Self.isRead(attempted))
         case .failed(let failure):
             let doubt =
                 failure.isTooLong ? "" : failure.wasSent ? "; the outcome is unknown" : "; it was not sent"
             return ZooKeeperError(failure.code, path: path, message: "\(attempted): \(failure.reason)\(doubt)")
+                .afterWrite(if: failure.wasSent && !Self.isRead(attempted))
+        }
+    }
+
+    /// Returns whether an operation is known to change no node. Any other operation counts as a write.
+    private static func isRead(_ attempted: String) -> Bool {
+        switch attempted {
+        case "exists", "getData", "getChildren", "getACL", "read", "sync", "addWatch", "removeWatches": true
+        default: false
         }
     }
 
@@ -64,6 +75,7 @@ extension SessionDriver {
 
     func unexpected(_ body: ReplyBody, _ attempted: String, _ path: String?) -> ZooKeeperError {
         ZooKeeperError(.protocolViolation, path: path, message: "\(attempted): unexpected reply type")
+            .afterWrite(if: !Self.isRead(attempted))
     }
 
     /// Returns an error that explains why the session has ended.

@@ -35,7 +35,7 @@ extension ZooKeeperClient {
                 case .cancelled:
                     cleanUp(name, isEphemeral: mode.isEphemeral)
                     throw error
-                default: throw error
+                default: throw error.afterWrite(if: isInDoubt)
                 }
             }
         }

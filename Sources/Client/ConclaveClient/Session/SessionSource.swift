@@ -54,10 +54,13 @@ extension SessionSource {
     ) async throws(ZooKeeperError) -> R {
         var client = session
         var deadline: Instant?
+        var mayHaveWritten = false
         while true {
             do throws(ZooKeeperError) {
                 return try await operation(client)
             } catch {
+                let error = error.afterWrite(if: mayHaveWritten)
+                mayHaveWritten = error.mayHaveWritten
                 guard isRepeatable, error.code == .connectionLoss else {
                     client = try successor(of: client, after: error, whileUnreachable: false)
                     continue

@@ -96,6 +96,7 @@ final class ElectionContender: QueueContender {
             mayHaveTakenOver = false
             // `noNode` and `nodeExists` only mean that this offer is out of date, so a later offer may succeed.
             isTakeoverRefused = error.code != .noNode && error.code != .nodeExists
+            if isTakeoverRefused { client.report(error, of: "election", at: attempt.path, "a hand-over is declined") }
             return nil
         }
     }

@@ -80,16 +80,12 @@ public struct MasterElection: Sendable {
     ///
     /// The call returns when the body returns ``NextStep/stop``. It throws when the body throws, when the task is
     /// cancelled, or when the session is over and no new session follows. However, if the term has been lost, the
-    /// body's error is treated as a result of that loss and is ignored.
+    /// body's error is treated as a result of that loss, and is only reported to the client's instruments.
     public func run(_ body: (LeadershipTerm) async throws -> NextStep) async throws {
         while true {
             let term = try await campaign()
-            do {
-                if try await term.hold.scope({ try await body(term) }) == .stop { return }
-            } catch {
-                // The next campaign waits for a connection, or throws if the session is over.
-                guard term.loss != nil, !Task.isCancelled else { throw error }
-            }
+            // After a loss, the next campaign waits for a connection, or throws if the session is over.
+            if try await term.hold.scopeUnlessLost({ try await body(term) }) == .stop { return }
         }
     }
 

@@ -74,21 +74,32 @@ public struct Singleton: Sendable {
     /// If the service returns, this call returns too, and the next candidate starts the service in its own process. If
     /// the term is lost, the service is cancelled, and starts again when this process is re-elected. If the service
     /// throws for another reason, the process resigns so that others can try, and rejoins the election after a pause.
+    /// Every error that leads to such a pause is reported to the client's instruments as a warning.
     ///
     /// - Throws: the last error from the service or from connecting, once the number of consecutive failures reaches
-    ///   ``RestartPolicy/attempts``; `CancellationError` when the task was cancelled.
+    ///   ``RestartPolicy/attempts``; `CancellationError` when the task was cancelled. `badArguments` and `invalidACL`
+    ///   are thrown at once if they concern the singleton's own arguments, because no retry can cure them.
     public func run(_ service: (LeadershipTerm) async throws -> Void) async throws {
+        if let violation = NodePath(path).violation {
+            throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
+        }
         var failures = 0
-        try await sessions.run { client -> Void? in
-            try await lead(client, service) ? () : nil
+        var latest: ZooKeeperClient?
+        let end = try await sessions.run { client in
+            latest = client
+            return try await lead(client, service)
         } backoff: { failure in
             try Task.checkCancellation()
             // The caller's client has ended and provides no new session, so a retry cannot succeed.
             if case .given(let source) = sessions, source.session.state.isOver { throw failure.error }
+            // The connect string or the options are invalid. Once they have worked, a file may just be changing.
+            if latest == nil, (failure.error as? ZooKeeperError)?.code == .badArguments { throw failure.error }
             failures = failure.isRepeated && failure.duration <= restarts.longestPause ? failures + 1 : 1
             guard let pause = restarts.pause(after: failures) else { throw failure.error }
+            report(failure.error, through: latest, "the singleton competes again in \(pause.wholeMilliseconds) ms")
             return pause
         }
+        try end.get()
     }
 
     /// Runs the service like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term begins and a
@@ -106,28 +117,34 @@ public struct Singleton: Sendable {
         }
     }
 
-    /// Competes and runs the service on one session. Returns `true` if the service returned, or `false` if the session
-    /// ended.
+    /// Competes and runs the service on one session.
+    ///
+    /// - Returns: success if the service returned, a failure that no retry can cure, or `nil` if the session ended.
+    /// - Throws: an error after which the singleton may try again.
     private func lead(
         _ client: ZooKeeperClient, _ service: (LeadershipTerm) async throws -> Void
-    ) async throws -> Bool {
+    ) async throws -> Result<Void, ZooKeeperError>? {
         let election = MasterElection(client, at: path, identity: identity, acl: acl)
         while true {
             let term: LeadershipTerm
             do {
                 term = try await election.campaign()
             } catch {
-                if error.isSessionOver { return false }
+                if error.isSessionOver { return nil }
+                if error.code == .badArguments || error.code == .invalidACL { return .failure(error) }
                 throw error
             }
-            do {
-                try await term.hold.scope { try await service(term) }
-                return true
-            } catch {
-                // An error of the service while its term is being lost is a consequence of the loss.
-                guard term.loss != nil, !Task.isCancelled else { throw error }
-            }
+            if try await term.hold.scopeUnlessLost({ try await service(term) }) != nil { return .success(()) }
         }
+    }
+
+    /// - Parameter client: the latest session, or `nil` if the singleton has not been able to open one yet.
+    private func report(_ error: any Error, through client: ZooKeeperClient?, _ consequence: String) {
+        if case .given(let source) = sessions, source.session.scopes.isClosing { return }
+        if let client { return client.report(error, of: "singleton", at: path, consequence) }
+        guard case .own(_, let options) = sessions else { return }
+        options.instruments?.happened(
+            RecipeEvent(.failed, of: "singleton", at: path, reason: "\(consequence): \(error.descriptionForEvents)"))
     }
 }
 

@@ -42,7 +42,9 @@ struct TermChange {
                 return try await commit(clearing)
             } catch let error where clearing.contains(where: { $0.path == error.path }) {
                 // Either a candidate has come or gone since the listing, or a quota forbids the probe.
-                if error.code != .noNode { break }
+                if error.code == .noNode { continue }
+                attempt.client.report(error, of: "election", at: attempt.path, "the node \(HandOver.recordName) stays")
+                break
             }
         }
         let write = WriteOperation.setData(recordPath, [])

@@ -69,9 +69,12 @@ extension Partitioner {
     private func load(_ attempt: Attempt) async throws(ZooKeeperError) -> (assignment: ShareAssignment, version: Int32)?
     {
         guard let node = try await attempt.client.dataIfPresent(at: assignmentPath) else { return nil }
-        // Data that cannot be decoded counts as an empty assignment, and is then overwritten.
-        let assignment = try? ShareAssignment(configurationBytes: node.bytes)
-        return (assignment ?? ShareAssignment(generation: 0, owners: [:]), node.stat.version)
+        do {
+            return (try ShareAssignment(configurationBytes: node.bytes), node.stat.version)
+        } catch {
+            attempt.client.report(error, of: "partitioner", at: path, "the stored assignment is overwritten")
+            return (ShareAssignment(generation: 0, owners: [:]), node.stat.version)
+        }
     }
 
     /// Returns the names of the members, and sets a watch for the next change.

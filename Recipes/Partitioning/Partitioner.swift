@@ -106,6 +106,9 @@ public struct Partitioner: Sendable {
                 return try await part.takePart(body)
             } catch {
                 guard sessions.successor(of: client) != nil else { throw error }
+                let own = error as? ZooKeeperError
+                guard !error.isCancellation, own?.isInterruption != true, own?.code != .holdLost else { continue }
+                client.report(error, of: "partitioner", at: path, "the member joins again with a new session")
             }
         }
     }
@@ -175,22 +178,19 @@ public struct Partitioner: Sendable {
         let result = await Scope.run {
             while true {
                 let grant = try await lock.acquire()
-                do {
-                    try await grant.hold.scope {
-                        try await body(Share(name: share, grant: grant))
-                        // Keep the lock after the body has returned, because finishing the work does not free the share
-                        // for other members.
-                        try await OneShot<Void>().wait()
-                    }
-                } catch {
-                    // The next acquire waits for a connection, or throws if the session is over.
-                    guard grant.loss != nil, !Task.isCancelled else { throw error }
+                // After a loss, the next acquire waits for a connection, or throws if the session is over.
+                _ = try await grant.hold.scopeUnlessLost {
+                    try await body(Share(name: share, grant: grant))
+                    // Keep the lock after the body has returned, because finishing the work does not free the share
+                    // for other members.
+                    try await OneShot<Void>().wait()
                 }
             }
         } until: { () async throws(CancellationError) in
             try await stop.wait()
             return true
         }
+        // An error of a body that has been told to stop is that body's way of reporting the cancellation.
         if case .failure(let error) = result, stop.value == nil, !Task.isCancelled { failure.fire(error) }
     }
 

@@ -259,8 +259,15 @@ final class SemaphoreContender {
 
     /// Waits for an event on the predecessor or on the attempt's own node.
     private func wait(_ own: ContenderName, behind other: ContenderName?) async throws(ZooKeeperError) {
-        // The periodic read only refreshes the reported position, so a failure is ignored.
-        let isFirst = try await watcher.wait(own, behind: other) { _ = try? await readState(from: own) }
+        let isFirst = try await watcher.wait(own, behind: other) {
+            do throws(ZooKeeperError) {
+                _ = try await readState(from: own)
+            } catch {
+                guard !error.isInterruption else { return }
+                attempt.client.report(
+                    error, of: "semaphore", at: attempt.path, "the waiter's position is not refreshed")
+            }
+        }
         if isFirst { phase = .first(own) }
     }
 

@@ -33,6 +33,7 @@ extension Hold {
     /// Waits until another client requests the release of this hold. Returns `false` if the hold ends first.
     func waitForRevocation() async throws(CancellationError) -> Bool {
         let result = await withTaskGroup(of: Bool?.self, returning: Bool?.self) { group in
+            // The wait throws only when it is cancelled.
             group.addTask { [self] in (try? await ending.wait()).map { _ in false } }
             for node in nodes {
                 group.addTask { [self] in await isAsked(at: node.path) ? true : nil }
@@ -57,6 +58,7 @@ extension Hold {
                 if node.bytes == Revocation.message { return true }
                 _ = try await change.fired()
             } catch {
+                if isLive { report(error, "the holder no longer notices requests to release") }
                 guard error.code.isWorthReconnecting, await client.isConnectedAgain() else { return false }
             }
         }

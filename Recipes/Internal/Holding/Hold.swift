@@ -184,6 +184,7 @@ package final class Hold: Sendable {
                 watch = change
             } catch {
                 watch = nil
+                if isLive { report(error, "the holder no longer notices if its node is deleted") }
                 // Retry after a reconnection. Otherwise the hold has ended, or the session has, which the observer of
                 // the hold window reports.
                 guard error.code.isWorthReconnecting, await client.isConnectedAgain() else { return }
@@ -249,7 +250,10 @@ package final class Hold: Sendable {
             // gone.
             try await client.runToEnd { [self] () async throws(ZooKeeperError) in try await remove(after: sent) }
         } catch {
-            if Cleaner.retries(after: error) || error.code == .cancelled { removeInBackground() }
+            guard Cleaner.retries(after: error) || error.code == .cancelled else {
+                return report(error, "the release has failed, so the hold blocks others until the session ends")
+            }
+            removeInBackground()
         }
     }
 

@@ -148,6 +148,12 @@ public struct MasterElection: Sendable {
 
     // MARK: - Observing
 
+    /// Whether this client leads the election now, through this handle or any other for the same path.
+    ///
+    /// The property sends no request, so a request handler can read it. It is `false` as soon as the term's
+    /// ``LeadershipTerm/validUntil`` has passed. The answer can be out of date at once, so fence writes with the token.
+    public var isLeader: Bool { HoldRegistry.shared.hasValidHold(at: contenders.path, of: contenders.sessions.session) }
+
     /// Returns the leader and then the other candidates, in order. In the first-come order it returns only the leader.
     public func candidates(
         limit: Int = Contenders.defaultListLimit

@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import Synchronization
 
 /// Runs a service in one elected process of a cluster, and fails over to another process if that one is lost.
 ///
@@ -24,6 +25,12 @@ public struct Singleton: Sendable {
     private let restarts: RestartPolicy
     private let acl: [ACL]
     private let sessions: SessionLoop
+    private let activeSessions = ActiveSessions()
+
+    /// The sessions on which a singleton and its copies are competing or leading.
+    private final class ActiveSessions: Sendable {
+        let clients = Mutex<[ZooKeeperClient]>([])
+    }
 
     /// Creates a singleton that opens its own sessions with these servers.
     ///
@@ -67,6 +74,14 @@ public struct Singleton: Sendable {
         self.restarts = restarts
         self.acl = acl
         sessions = .given(client)
+    }
+
+    /// Whether the service runs in this process now, under a valid term; see ``MasterElection/isLeader``.
+    ///
+    /// A singleton that opens its own sessions knows only of the calls of ``run(_:)`` on itself and its copies.
+    public var isLeader: Bool {
+        if case .given(let source) = sessions { return MasterElection(source, at: path).isLeader }
+        return activeSessions.clients.withLock { $0 }.contains { MasterElection($0, at: path).isLeader }
     }
 
     /// Runs the service whenever this process is elected, until the service returns.
@@ -125,6 +140,8 @@ public struct Singleton: Sendable {
         _ client: ZooKeeperClient, _ service: (LeadershipTerm) async throws -> Void
     ) async throws -> Result<Void, ZooKeeperError>? {
         let election = MasterElection(client, at: path, identity: identity, acl: acl)
+        activeSessions.clients.withLock { $0.append(client) }
+        defer { activeSessions.clients.withLock { $0.removeAll { $0 === client } } }
         while true {
             let term: LeadershipTerm
             do {

@@ -48,6 +48,12 @@ final class HoldRegistry: Sendable {
         for old in overtaken { old.lose(.nodeRemoved) }
     }
 
+    /// Whether `client` has a valid hold of the lock or election at `path`.
+    func hasValidHold(at path: String, of client: ZooKeeperClient) -> Bool {
+        let place = Place(client: ObjectIdentifier(client), path: NodeName(path))
+        return holds.withLock { $0[place] }?.contains(where: \.isValid) ?? false
+    }
+
     private func place(of node: HeldNode, _ hold: Hold) -> Place {
         Place(client: ObjectIdentifier(hold.client), path: NodeName(node.parent))
     }

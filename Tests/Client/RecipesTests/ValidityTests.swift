@@ -82,4 +82,37 @@ struct ValidityTests {
             #expect(wasValid.value == false && term.validUntil > .now)
         }
     }
+
+    @Test(
+        "An election knows without a request whether its client leads, until the term ends",
+        arguments: [DistributedLock.Order.fair, .firstCome], Ending.allCases)
+    func isLeader(_ order: DistributedLock.Order, _ ending: Ending) async throws {
+        try await Live.run { live in
+            let (client, recorder) = (try await live.connect(), ClientRecorder())
+            let handle = MasterElection(client, at: live.path, order: order)
+            let other = MasterElection(try await live.connect(options: recorder.options), at: live.path, order: order)
+            #expect(!handle.isLeader)
+            let term = try await MasterElection(client, at: live.path, order: order).campaign()
+            #expect(handle.isLeader && !other.isLeader && !MasterElection(client, at: live.path + "/b").isLeader)
+            try await check(Held(hold: term.hold) { term.validUntil }, through: ending, live)
+            #expect(!handle.isLeader && recorder.begun.values.isEmpty)
+        }
+    }
+
+    @Test("A singleton is the leader exactly while its term is valid", arguments: [false, true])
+    func singletonIsLeader(ownsSessions: Bool) async throws {
+        try await Live.run { live in
+            let singleton =
+                ownsSessions
+                ? Singleton(connectedTo: LiveServer.servers, at: live.path)
+                : Singleton(try await live.connect(), at: live.path)
+            #expect(!singleton.isLeader)
+            try await singleton.run { term in
+                #expect(singleton.isLeader)
+                await term.resign()
+                #expect(!singleton.isLeader)
+            }
+            #expect(!singleton.isLeader)
+        }
+    }
 }

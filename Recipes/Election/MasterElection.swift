@@ -75,8 +75,8 @@ public struct MasterElection: Sendable {
 
     /// Takes part in the election, and runs the body each time this client is elected.
     ///
-    /// This is the usual way to lead. The client rejoins the election if it loses its term, or if the body returns
-    /// `.competeAgain`.
+    /// The usual way to lead is a ``Singleton``, which also restarts a body that has thrown. Here, the client rejoins
+    /// the election only if it loses its term, or if the body returns `.competeAgain`.
     ///
     /// The call returns when the body returns ``NextStep/stop``. It throws when the body throws, when the task is
     /// cancelled, or when the session is over and no new session follows. However, if the term has been lost, the

@@ -9,8 +9,8 @@ import Synchronization
 /// try await billing.run { term in try await runBilling(fencingToken: term.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``, and the service runs in one of them. Prefer a singleton to ``MasterElection`` if
-/// the service should restart automatically after it throws.
+/// Every process calls ``run(_:)``, and the service runs in one of them. This is the usual way to lead. If the
+/// service throws, the singleton reports a warning and competes again, whereas a ``MasterElection`` throws the error.
 ///
 /// - **Guarantee**: each term has one leader, and the service is cancelled when its term ends early (S10 in
 ///   `docs/Safety.md`). Fence its reads and writes with the term's token; see ``FenceGuard``.

@@ -18,7 +18,7 @@ struct Availability {
 
     func run() async throws -> Sample {
         guard target.group.members.count >= 3 else { throw LoadError("\(name) needs three servers") }
-        var options = ZooKeeperClient.Options()
+        var options = ZooKeeperClient.Options(instruments: .silent)
         options.sessionTimeout = .seconds(20)
         var clients: [ZooKeeperClient] = []
         for _ in 0..<Self.writers {

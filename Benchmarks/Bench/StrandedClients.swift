@@ -51,7 +51,7 @@ struct StrandedClients {
 
     /// Opens clients that know all servers, and keeps those that have chosen this one.
     private func connect(_ clients: inout [ZooKeeperClient], at index: Int) async throws {
-        var options = ZooKeeperClient.Options()
+        var options = ZooKeeperClient.Options(instruments: .silent)
         options.sessionTimeout = .seconds(20)
         for _ in 0..<Self.attemptLimit where clients.count < Self.writers {
             let client = try await ZooKeeperClient.connect(to: target.group.hosts, options: options)

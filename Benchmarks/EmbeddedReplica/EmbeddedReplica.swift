@@ -33,7 +33,7 @@ struct EmbeddedReplica: Decodable {
             report("launched")
             _ = readLine()
         }
-        var client = ZooKeeperClient.Options()
+        var client = ZooKeeperClient.Options(instruments: .silent)
         client.tls = certificates.map { .init(trustFile: $0 + "/ca.pem", certificateFile: $0 + "/client-shop.pem") }
         if usesDedicatedServers == true {
             client.credentials = [.sasl(user: "embedded", password: secret)]

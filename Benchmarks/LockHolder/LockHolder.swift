@@ -8,7 +8,7 @@ struct LockHolder {
     static func main() async {
         let words = CommandLine.arguments
         guard words.count == 4 else { fail("usage: lock-holder SERVERS PATH SESSION_FILE") }
-        var options = ZooKeeperClient.Options()
+        var options = ZooKeeperClient.Options(instruments: .silent)
         options.sessionFile = words[3]
         do {
             try await withEnsembleClient(connectingTo: words[1], options: options) { ensemble in

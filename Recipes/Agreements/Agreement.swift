@@ -171,8 +171,8 @@ public struct Agreement<Change: QueueItem>: Sendable {
         let role = ParticipantRole(
             name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
         ) { step, raw in
-            // Drop the decoding error, because its message could quote user data.
-            guard let value = try? Change(queueBytes: raw.value) else { throw ParticipantRole.Unreadable() }
+            let value: Change
+            do { value = try Change(queueBytes: raw.value) } catch { throw ParticipantRole.Unreadable(cause: error) }
             let change = ProposedChange(id: raw.id, value: value, token: raw.token)
             switch step {
             case .canCommit: try await participant.canCommit(change)

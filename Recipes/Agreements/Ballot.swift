@@ -112,6 +112,7 @@ struct Ballot: Sendable {
             try await !client.childrenIfPresent(of: nodes.lock(name)).isEmpty
         else { return nil }
         let changes = zip(ids, try await client.dataOfMany(ids.map(nodes.change))).compactMap { id, node in
+            // The participant reports a change that cannot be decoded when it gets to that change.
             node.flatMap { try? Reading($0, at: id) }.map { (id: id, reading: $0) }
         }
         guard let oldest = changes.min(by: { $0.reading.stat.czxid < $1.reading.stat.czxid }),

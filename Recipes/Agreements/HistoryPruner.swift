@@ -15,8 +15,14 @@ struct HistoryPruner: Sendable {
         guard client.runtime.random() <= UInt64.max / UInt64(callers) / UInt64(max(1, nodes.history / 10)) else {
             return
         }
-        // Pruning fails if another client prunes concurrently or the connection is lost. A later run finishes the work.
-        try? await run()
+        do {
+            try await run()
+        } catch {
+            // Concurrent pruning is normal, and the session reports its own outages. A later run finishes the work.
+            let isRace = [.noNode, .badVersion, .notEmpty].contains(error.code)
+            guard !isRace, !error.isUnavailable, !error.isSessionOver, !error.isCancellation else { return }
+            client.report(error, of: AgreementNodes.recipe, at: nodes.path, "old changes are not removed")
+        }
     }
 
     /// Removes one change now. Safe to retry.
@@ -83,10 +89,15 @@ struct HistoryPruner: Sendable {
         for (id, node) in changes.dropLast(nodes.history) {
             // Allow a grace period after the timeout, during which the coordinator may still ask for the decision.
             let age = now - node.stat.ctime - 2 * RecipeLimits.lateDecision.wholeMilliseconds
-            // A node that cannot be decoded as a change is left alone.
-            guard age > 0, let reading = try? Ballot.Reading(node, at: id), age > reading.record.timeout else {
+            guard age > 0 else { continue }
+            let reading: Ballot.Reading
+            do {
+                reading = try Ballot.Reading(node, at: nodes.change(id))
+            } catch {
+                client.report(error, of: AgreementNodes.recipe, at: nodes.path, "an old change is not removed")
                 continue
             }
+            guard age > reading.record.timeout else { continue }
             batch += try await removal(id, reading, unfinishedBy: unfinished[NodeName(id)] ?? [])
             if batch.count >= RecipeLimits.putBatch.value { try await client.transaction(exchange(&batch, with: [])) }
         }

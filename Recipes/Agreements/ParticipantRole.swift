@@ -10,6 +10,9 @@ struct ParticipantRole: Sendable {
 
     /// The error for a payload that cannot be decoded as the participant's change type.
     struct Unreadable: Error, CustomStringConvertible {
+        /// The decoder's error. It is left out of the description, because it could quote user data.
+        let cause: any Error
+
         var description: String { "the change is not of the type that it expects" }
     }
 

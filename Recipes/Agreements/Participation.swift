@@ -38,7 +38,7 @@ struct Participation: Sendable {
             // Removing a change that was aborted before the prepare phase deletes its node and its inbox entries
             // together.
             if try await isForgotten() { return .forgotten }
-            tell("its decision cannot be read: \(error)")
+            tell("its decision cannot be read: \(error.descriptionForEvents)")
             return .setAside
         }
         guard try await carryOut(reading) else { return .forgotten }
@@ -73,7 +73,9 @@ struct Participation: Sendable {
                     try await vote(try await first.wait(), preparing)
                 } catch {
                     // Only report the error. Without this vote the change times out and is aborted.
-                    if !Task.isCancelled, hold.isHeld { tell("\(role.name) cannot vote: \(error)") }
+                    if !Task.isCancelled, hold.isHeld {
+                        tell("\(role.name) cannot vote: \(error.descriptionForEvents)")
+                    }
                 }
             }
             defer { group.cancelAll() }
@@ -102,6 +104,11 @@ struct Participation: Sendable {
             try await perform(step)
         } catch {
             guard hold.isLive else { throw error }
+            // A step that is cancelled, because the change has been decided meanwhile, has not failed.
+            if !Task.isCancelled {
+                let cause = (error as? ParticipantRole.Unreadable)?.cause ?? error
+                client.report(cause, of: "vote", at: nodes.path, "\(role.name) votes against the change \(id)")
+            }
             let reason = "\(role.name) cannot \(step == .prepare ? "prepare" : "commit"): \(error)"
             _ = try await attempt.repeating { () throws(ZooKeeperError) in try await ballot.abort(because: reason) }
             return false
@@ -132,10 +139,11 @@ struct Participation: Sendable {
                 try await perform(step)
                 break
             } catch is ParticipantRole.Unreadable where reading.isAbortedEarly {
+                // The participant has prepared nothing for this change, so there is nothing to undo.
                 break
             } catch {
                 guard !Task.isCancelled, hold.isLive else { throw error }
-                tell("\(step.rawValue) of \(role.name), attempt \(failures): \(error)")
+                tell("\(step.rawValue) of \(role.name), attempt \(failures): \(error.descriptionForEvents)")
                 // No participant has prepared, so there is nothing to undo, and retries would only delay later changes.
                 if reading.isAbortedEarly { break }
                 guard let pause = role.retries.pause(after: failures) else { throw error }

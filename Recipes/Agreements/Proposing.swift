@@ -63,15 +63,16 @@ struct Proposing: Sendable {
             try await runtime.sleep(for: RecipeLimits.lateDecision)
             return true
         }
-        if case .failure(let error) = result, error.isCancellation, !Task.isCancelled { throw unknown }
+        if case .failure(let error) = result, error.isCancellation, !Task.isCancelled { throw unknown(sessions) }
         // The participants may still commit a change that has reached them.
         if case .failure(let error as ZooKeeperError) = result { throw error.afterWrite(if: storedEnd.value != nil) }
         return try result.get()
     }
 
-    private var unknown: ZooKeeperError {
+    private func unknown(_ sessions: any SessionSource) -> ZooKeeperError {
         ZooKeeperError(
-            .operationTimeout, path: path, message: "no server answered in time: the outcome of the change is unknown")
+            .operationTimeout, path: path, message: "no server answered in time: the outcome of the change is unknown",
+            underlying: sessions.session.outage(patience: .zero))
     }
 
     /// Creates the change and its inbox entries. Also succeeds if an identical change exists.

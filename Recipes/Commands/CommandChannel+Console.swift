@@ -22,7 +22,9 @@ extension CommandChannel {
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: clientsPath) })
         let present = Set(names: try await self.names(below: online.path))
         return zip(names, nodes).compactMap { name, node in
-            guard let node, let progress = try? CommandProgress(configurationBytes: node.bytes) else { return nil }
+            let path = NodePath.text(of: name, below: clientsPath)
+            guard let node, let progress: CommandProgress = client.decode(node.bytes, at: path, of: Self.recipe)
+            else { return nil }
             return Client(
                 name: name, applied: progress.applied, started: progress.started, isOnline: present.contains(name))
         }
@@ -58,6 +60,7 @@ extension CommandChannel {
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: node) })
         let acknowledged = zip(names, nodes).compactMap { name, node in
             node.map {
+                // The caller sees a result that cannot be decoded as `nil`. Other libraries store no result.
                 CommandStatus.Acknowledgement(
                     client: name, result: try? CommandResult(configurationBytes: $0.bytes),
                     milliseconds: $0.stat.ctime)

@@ -67,6 +67,9 @@ public struct CommandChannel: Sendable {
         self.limit = max(1, limit)
     }
 
+    /// The name of this recipe in events.
+    static let recipe = "command channel"
+
     // MARK: - Publishing
 
     /// Publishes a command.
@@ -196,7 +199,7 @@ public struct CommandChannel: Sendable {
                 // The timeout applies only to the first join. After that, the name is held by this client's own lost
                 // session, which will expire.
                 timeout = joined.value == nil ? end.map { $0.duration(since: runtime.now) } : nil
-                if let timeout, timeout <= .zero { throw ZooKeeperError(.deadlineExceeded, path: path) }
+                if let timeout, timeout <= .zero { throw ZooKeeperError.timeout(at: path, after: (client, timeout)) }
             }
         }
     }
@@ -218,6 +221,8 @@ public struct CommandChannel: Sendable {
                         outcome = try await handler(command)
                     } catch {
                         if await grace.isStop(error, on: client) { throw CancellationError() }
+                        client.report(
+                            error, of: Self.recipe, at: path, "command \(command.number) is acknowledged as failed")
                         outcome = CommandOutcome("\(error)", failed: true)
                     }
                     try await follower.acknowledge(command.number, at: node, with: outcome)

@@ -28,6 +28,7 @@ final class CommandFollower {
         while true {
             do throws(ZooKeeperError) {
                 if let found = try await client.dataIfPresent(at: record) {
+                    // The error below replaces the decoder's error, which could quote another application's data.
                     guard let progress = try? CommandProgress(configurationBytes: found.bytes) else {
                         throw ZooKeeperError(
                             .dataInconsistency, path: record, message: "the record of this client cannot be read")
@@ -179,6 +180,7 @@ final class CommandFollower {
         let found = try await client.data(at: record)
         if found.stat.version == version { return false }
         // If the version has grown by exactly one and the content matches, the write was this client's.
+        // Content that cannot be decoded is another client's write.
         let progress = try? CommandProgress(configurationBytes: found.bytes)
         guard found.stat.version == version &+ 1, progress == new else {
             throw ZooKeeperError(.badVersion, path: record)

@@ -86,9 +86,14 @@ public struct Group: Sendable {
             try await membership.lost() != nil
         } beside: {
             guard let interval else { return }
+            // The sleep throws only when the body has ended.
             while (try? await sessions.runtime.sleep(for: interval)) != nil {
-                // Ignore a failed heartbeat. Observers then miss one, which correctly reflects the member's state.
-                try? await membership.beat()
+                do throws(ZooKeeperError) {
+                    try await membership.beat()
+                } catch {
+                    guard !Task.isCancelled, membership.isMember else { continue }
+                    membership.keeper.report(error, "a heartbeat is left out")
+                }
             }
         }
         membership.keeper.confirm()

@@ -96,6 +96,12 @@ final class MembershipKeeper: Sendable {
         }
     }
 
+    /// Reports an error that no caller receives, unless the program has closed the client.
+    func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
+        guard (error as? ZooKeeperError)?.code != .closed else { return }
+        client.report(error, of: "membership", at: path, consequence())
+    }
+
     // MARK: - Joining
 
     /// Creates the member's node. If another session has the name, waits for its node to disappear or throws
@@ -196,7 +202,10 @@ final class MembershipKeeper: Sendable {
                 // the name or that the node cannot be created, which ends the membership.
                 guard let next = try? sessions.successor(of: client, after: error),
                     MembershipRegistry.shared.insert(path, of: next)
-                else { return end(error.isSessionOver ? .sessionOver : .nodeRemoved) }
+                else {
+                    if ending.value == nil { report(error, "the member has dropped out") }
+                    return end(error.isSessionOver ? .sessionOver : .nodeRemoved)
+                }
                 MembershipRegistry.shared.remove(path, of: client)
                 lost.insert(client.sessionID)
                 let scope = state.withLock { state in
@@ -273,6 +282,7 @@ final class MembershipKeeper: Sendable {
             // payload.
             if error.code == .noNode { return }
             guard error.isSessionOver else { throw error }
+            // If there is no next session, the loss of this one is thrown below.
             if (try? sessions.successor(of: client, after: error)) != nil { return }
             // A cancelled task is not given the next session, so its absence does not prove that the membership is
             // lost.

@@ -12,24 +12,33 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
         var instance: ServiceInstance<Metadata>?
     }
 
+    private let sessions: any SessionSource
     private let cache: ChildrenCache
     /// Instances by the path of their node, so that each revision is decoded once.
     private let decoded = Mutex<[NodeName: Decoded]>([:])
 
     init(_ client: any SessionSource, at path: String, limits: CacheLimits) {
+        sessions = client
         cache = ChildrenCache(client, at: path, limits: limits)
     }
 
-    /// The instances, sorted by id, without those that cannot be decoded. Cost: O(n log n).
+    /// The instances, sorted by id, without those that cannot be decoded, which are reported. Cost: O(n log n).
     public var instances: [ServiceInstance<Metadata>] {
         let nodes = cache.nodes
+        var failures: [(path: String, error: any Error)] = []
+        // Report after releasing the lock, because the instruments may read this property.
+        defer { for (path, error) in failures { sessions.session.reportSkipped(path, of: "service", error) } }
         return decoded.withLock { decoded in
             if decoded.count > 2 * nodes.count + 16 { decoded = [:] }
             return nodes.compactMap { node in
                 let path = NodeName(node.path)
                 if let known = decoded[path], known.zxid == node.stat.mzxid { return known.instance }
-                // Skip nodes that cannot be decoded as an instance with this metadata type.
-                let instance = try? ServiceInstance<Metadata>(configurationBytes: node.bytes)
+                var instance: ServiceInstance<Metadata>?
+                do {
+                    instance = try ServiceInstance(configurationBytes: node.bytes)
+                } catch {
+                    failures.append((node.path, error))
+                }
                 decoded[path] = Decoded(zxid: node.stat.mzxid, instance: instance)
                 return instance
             }

@@ -121,10 +121,13 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                 }
             }
             // `cancelled` means that the registration was released, and the release deletes the node.
-            guard error?.code != .cancelled, self?.ending.fire(error.map { .failed($0) } ?? .replaced) == true,
-                let error, !error.isSessionOver
+            guard error?.code != .cancelled, let self, ending.fire(error.map { .failed($0) } ?? .replaced),
+                error?.code != .closed
             else { return }
-            self?.state.withLock { $0.client }.cleaner.deleteIfOwned(path)
+            let last = state.withLock { $0.client }
+            let cause = error ?? ZooKeeperError(.nodeExists, message: "another session has registered this id")
+            last.report(cause, of: "service", at: path, "the registration has ended")
+            if let error, !error.isSessionOver { last.cleaner.deleteIfOwned(path) }
         }
         state.withLock { $0.maintenance = maintenance }
     }
@@ -151,6 +154,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
                 try await maintain(Attempt(client, path, acl)) { data(client) }
                 return nil
             } catch {
+                // Without a next session, `successor` only rethrows the error, which the caller reports.
                 guard let next = try? sessions.successor(of: client, after: error) else { return error }
                 lost.insert(client.sessionID)
                 client = next

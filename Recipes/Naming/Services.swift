@@ -96,19 +96,17 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     }
 
     /// The instances of a service that are registered now, in the order of their ids; those that cannot be read as
-    /// this type are left out.
+    /// this type are left out and reported.
     ///
     /// - Cost: one request, and one for each hundred instances.
     public func instances(of service: String) async throws(ZooKeeperError) -> [ServiceInstance<Metadata>] {
         try NodeName(service).check(as: "a service", at: path)
         let parent = NodePath.text(of: service, below: path)
-        let nodes = try await sessions.ask { client throws(ZooKeeperError) in
-            let names = try await client.childrenIfPresent(of: parent)
-            return try await client.dataOfMany(names.map { NodePath.text(of: $0, below: parent) })
-        }
-        return nodes.compactMap { node in
-            // Skip nodes that cannot be decoded as an instance with this metadata type.
-            node.flatMap { try? ServiceInstance<Metadata>(configurationBytes: $0.bytes) }
+        return try await sessions.ask { client throws(ZooKeeperError) -> [ServiceInstance<Metadata>] in
+            let paths = try await client.childrenIfPresent(of: parent).map { NodePath.text(of: $0, below: parent) }
+            return zip(paths, try await client.dataOfMany(paths)).compactMap { path, node in
+                node.flatMap { client.decode($0.bytes, at: path, of: "service") }
+            }
         }
     }
 

@@ -142,7 +142,7 @@ public struct Once: Sendable {
     private func compete(by deadline: Deadline) async throws(ZooKeeperError) -> Hold? {
         if deadline.isImmediate {
             let hold = try await runners.acquire(.lock, patience: .once, deadline: .never, as: "once")
-            guard hold != nil else { throw ZooKeeperError(.deadlineExceeded, path: path) }
+            guard hold != nil else { throw .timeout(at: path) }
             return hold
         }
         let done = OneShot<Void>()

@@ -112,7 +112,7 @@ public struct ProgressBoard: Sendable {
     /// - Cost: one request for the names and one for each hundred workers.
     public func summary() async throws(ZooKeeperError) -> ProgressSummary {
         var ledger = ProgressLedger()
-        return ledger.take(GroupChange(from: [], to: try await group.members()))
+        return ledger.take(GroupChange(from: [], to: try await group.members()), onInvalid: group.reportInvalid)
     }
 
     /// A sequence that yields a summary of all workers, and another whenever a worker reports, joins or leaves.
@@ -132,20 +132,21 @@ public struct ProgressBoard: Sendable {
 
         /// Creates an iterator that starts with the current summary.
         public func makeAsyncIterator() -> AsyncIterator {
-            AsyncIterator(changes: group.changes.makeAsyncIterator())
+            AsyncIterator(group: group)
         }
 
         /// An iterator over the summaries of a board.
         public struct AsyncIterator: AsyncIteratorProtocol {
+            private let group: Group
             private var changes: Group.Changes.AsyncIterator
             private var ledger = ProgressLedger()
 
-            init(changes: Group.Changes.AsyncIterator) { self.changes = changes }
+            init(group: Group) { (self.group, changes) = (group, group.changes.makeAsyncIterator()) }
 
             /// The next summary; `nil` once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> ProgressSummary? {
                 guard let change = try await changes.next() else { return nil }
-                return ledger.take(change)
+                return ledger.take(change, onInvalid: group.reportInvalid)
             }
 
             /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
@@ -155,5 +156,12 @@ public struct ProgressBoard: Sendable {
                 try await next()
             }
         }
+    }
+}
+
+extension Group {
+    /// Reports a member of a progress board whose node holds no report.
+    fileprivate func reportInvalid(_ name: String, _ error: any Error) {
+        sessions.session.reportSkipped(NodePath.text(of: name, below: path), of: ProgressRecords.recipe, error)
     }
 }

@@ -24,9 +24,13 @@ package struct ProgressLedger: Sendable {
     package init() {}
 
     /// Applies a change of the group of workers, and returns the new summary.
-    package mutating func take(_ change: GroupChange) -> ProgressSummary {
+    ///
+    /// - Parameter onInvalid: receives the name of each changed node that holds no report, and the decoder's error.
+    package mutating func take(
+        _ change: GroupChange, onInvalid: (String, any Error) -> Void = { _, _ in }
+    ) -> ProgressSummary {
         for member in change.left { leave(NodeName(member.name)) }
-        for member in change.joined + change.changed { report(member) }
+        for member in change.joined + change.changed { report(member, onInvalid) }
         while lost.count > Self.lostLimit { entries[lost.removeFirst()] = nil }
         return summary
     }
@@ -43,9 +47,13 @@ package struct ProgressLedger: Sendable {
         lost.append(name)
     }
 
-    private mutating func report(_ member: GroupMember) {
+    private mutating func report(_ member: GroupMember, _ onInvalid: (String, any Error) -> Void) {
         let name = NodeName(member.name)
-        guard let report = try? ProgressReport(configurationBytes: member.payload) else {
+        let report: ProgressReport
+        do {
+            report = try ProgressReport(configurationBytes: member.payload)
+        } catch {
+            onInvalid(member.name, error)
             // The node does not hold a report, so count it as invalid instead of showing it as a worker.
             entries[name] = nil
             lost.removeAll { $0 == name }

@@ -9,6 +9,8 @@ import RecipeLayouts
 /// The tally has the format of a finished worker's report, so a reader that does not know its name still computes
 /// correct totals.
 struct ProgressRecords: Sendable {
+    /// The name of the progress board in events.
+    static let recipe = "progress board"
     static let tallyName = RecipeMarks.tallyName
 
     let group: Group
@@ -35,6 +37,7 @@ struct ProgressRecords: Sendable {
                 }
             } catch {
                 if error.code.isWorthReconnecting || error.isSessionOver { throw error }
+                client.report(error, of: Self.recipe, at: path, "the worker's last report is not recorded")
                 // The record cannot be written, so at least delete the node that shows the worker as running.
                 client.cleaner.deleteIfOwned(path)
             }
@@ -72,6 +75,7 @@ struct ProgressRecords: Sendable {
                 if error.code == .noNode, found == nil { try await attempt.makeParents(group.path) }
             }
         }
+        throw ZooKeeperError(.nodeExists, path: path, message: "other clients created or deleted the node repeatedly")
     }
 
     // MARK: - Removing
@@ -142,6 +146,6 @@ struct ProgressRecords: Sendable {
         .delete(NodePath.text(of: record.name, below: group.path), version: record.version)
     }
 
-    /// Decodes a report; returns `nil` if the data is not a report.
+    /// Decodes a report; returns `nil` if the data is not a report. The board's readers report such a node.
     static func report(in bytes: [UInt8]) -> ProgressReport? { try? ProgressReport(configurationBytes: bytes) }
 }

@@ -77,12 +77,15 @@ public final class ProgressWorker: Sendable {
         await board.records.leave(last, at: keeper.path, replacing: keeper.owner)
     }
 
-    /// Writes the newest report. A failed write is retried after the interval.
+    /// Writes the newest report. A write that failed in an outage is retried after the interval.
     private func write() async {
         do {
             try await membership.update(try current.configurationBytes())
         } catch {
-            if membership.isMember { updates.yield() }
+            guard membership.isMember, !Task.isCancelled else { return }
+            let mayPass = (error as? ZooKeeperError).map { $0.isUnavailable || $0.code == .throttled } ?? false
+            membership.keeper.report(error, "a progress report is \(mayPass ? "delayed" : "dropped")")
+            if mayPass { updates.yield() }
         }
     }
 

@@ -84,7 +84,10 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             return true
         } catch {
             if Task.isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
-            if closing?.value == nil || !error.isCancellation { onFailure?(delivery, error) }
+            if closing?.value == nil || !error.isCancellation {
+                core.report(error, "delivery \(delivery.count) of the item \(delivery.name) has failed")
+                onFailure?(delivery, error)
+            }
             // The failure of one item does not stop the consumer. The next claim throws if the session is over.
             return false
         }

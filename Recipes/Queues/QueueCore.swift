@@ -298,6 +298,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
                 // can only be taken.
                 guard error.code == .badArguments, !QueueClaiming.refusesLargeItems else { throw error }
                 state.withLock { $0.window.skip(got.candidate) }
+                report(error, "the item \(got.candidate.name.text) is too large to claim, and is skipped")
             }
         }
     }
@@ -512,16 +513,21 @@ final class QueueCore<Item: QueueItem>: Sendable {
         var usable: [DrawnItem<Item>] = []
         for (place, candidate) in candidates.enumerated() {
             let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
-            // The decoding error is dropped, because a reader of the dead letters can reproduce it from the bytes.
-            if contents.count == 1, candidate.version < deliveryLimit, let item = try? Item(queueBytes: contents[0]) {
+            let problem: any Error
+            do {
+                guard contents.count == 1 else { throw Undeliverable.notOneItem }
+                guard candidate.version < deliveryLimit else { throw Undeliverable.deliveryLimit }
+                let item = try Item(queueBytes: contents[0])
                 usable.append(DrawnItem(item: item, candidate: candidate, bytes: contents[0]))
                 continue
+            } catch {
+                problem = error
             }
             do {
                 if contents.count > 1 {
                     try await split(candidate, contents)
                 } else {
-                    try await moveToDeadLetters(candidate, contents)
+                    try await moveToDeadLetters(candidate, contents, because: problem)
                 }
             } catch {
                 let untried = usable.map(\.candidate) + candidates[place...]
@@ -686,17 +692,30 @@ final class QueueCore<Item: QueueItem>: Sendable {
         do throws(ZooKeeperError) {
             try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
         } catch let error where error.code == .sequenceExhausted {
-            try await moveToDeadLetters(candidate, contents)
+            try await moveToDeadLetters(candidate, contents, because: error)
         }
     }
 
     /// Moves an item to the dead letters. If their sequence numbers are exhausted, this client skips the item instead.
-    private func moveToDeadLetters(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+    private func moveToDeadLetters(
+        _ candidate: QueueCandidate, _ contents: [[UInt8]], because problem: any Error
+    ) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
+            reportDeadLetter(candidate.name.text, because: problem)
         } catch let error where error.code == .sequenceExhausted {
             state.withLock { $0.window.skip(candidate) }
+            report(problem, "the item \(candidate.name.text) is skipped, since the dead letters have no numbers left")
         }
+    }
+
+    func reportDeadLetter(_ name: String, because problem: any Error) {
+        report(problem, "the item \(name) goes to the dead letters")
+    }
+
+    /// Reports an error that no call of the queue throws.
+    func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
+        client.report(error, of: "queue", at: settings.path, consequence())
     }
 
     private func move(
@@ -947,15 +966,12 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Turns `cancelled` into `deadlineExceeded` if the deadline caused the cancellation. Other errors are unchanged.
     private func explainCancellation(_ error: ZooKeeperError, _ expiry: Expiry) -> ZooKeeperError {
         guard error.code == .cancelled else { return error }
-        let code: ZooKeeperError.Code = expiry.isSet ? .deadlineExceeded : .cancelled
         // Name a skipped item in the message, so that the user learns why a non-empty queue delivered nothing.
-        let skipped = state.withLock { $0.window.skipped }.min()
-        return ZooKeeperError(
-            code, path: settings.path,
-            message: skipped.map {
-                "\(code.explanation); \($0.text) is too large to claim and can only be taken"
-            }
-        ).afterWrite(if: error.mayHaveWritten)
+        let message = state.withLock { $0.window.skipped }.min().map {
+            ZooKeeperError.Code.deadlineExceeded.explanation
+                + "; \($0.text) is too large to claim and can only be taken"
+        }
+        return expiry.error(at: settings.path, on: client, message).afterWrite(if: error.mayHaveWritten)
     }
 }
 
@@ -1029,6 +1045,14 @@ struct QueueSnapshot: Sendable {
     let hasSeveral: Bool
     /// The number of calls of `QueueCore.draw` that had begun before the listing was requested.
     let draws: Int
+}
+
+/// Why an item is not delivered, apart from an error in decoding it.
+enum Undeliverable: String, Error, CustomStringConvertible {
+    case notOneItem = "its node does not hold exactly one item"
+    case deliveryLimit = "it has reached the delivery limit"
+
+    var description: String { rawValue }
 }
 
 /// The underlying error of a put or take that may have been applied, and so must not be retried on the next session.

@@ -74,7 +74,6 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     ///
     /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack(after pause: Duration) async throws(ZooKeeperError) {
-        let isLast = core.settings.deliveryLimit.map { count >= $0 } ?? false
         guard pause > .zero, !isLast else { return try await giveBack() }
         // The claim node stays until the pause is over, which keeps other consumers from the item.
         try hold.releaseKeepingNode()
@@ -91,7 +90,13 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// to the dead letters.
     ///
     /// - Throws: `holdLost` if the claim had already ended.
-    public func giveBack() async throws(ZooKeeperError) { try await end(by: givingBack) }
+    public func giveBack() async throws(ZooKeeperError) {
+        try await end(by: givingBack)
+        if isLast { core.reportDeadLetter(name, because: Undeliverable.deliveryLimit) }
+    }
+
+    /// Whether this is the last delivery that the queue allows.
+    private var isLast: Bool { core.settings.deliveryLimit.map { count >= $0 } ?? false }
 
     /// Gives the item back without counting this delivery, for a consumer that is shutting down. Waits for the reply
     /// even if the task is cancelled.
@@ -104,6 +109,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     let acl = try await core.client.acl(of: core.nodes.item(candidate.name)).acl
                     _ = try await core.perform(core.nodes.uncounting(candidate, acl: acl) ?? givingBack)
                 } catch let error where [.noAuth, .invalidACL, .quotaExceeded, .badArguments].contains(error.code) {
+                    core.report(error, "the interrupted delivery of the item \(candidate.name.text) is counted")
                     _ = try await core.perform(givingBack)
                 }
             }
@@ -121,9 +127,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// letters.
     private var givingBack: [WriteOperation] {
         let (item, release) = (core.nodes.item(candidate.name), WriteOperation.delete(hold.path, version: nil))
-        guard let limit = core.settings.deliveryLimit, count >= limit else {
-            return [.check(item, version: candidate.version), release]
-        }
+        guard isLast else { return [.check(item, version: candidate.version), release] }
         let letter = NodePath.text(of: QueueMarks.zooKeeper, below: core.nodes.dead)
         return [
             release, .delete(item, version: candidate.version),

@@ -132,7 +132,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
             let core = core
             do throws(ZooKeeperError) {
                 guard let result = try await call(core, waitPolicy) else {
-                    throw ZooKeeperError(.deadlineExceeded, path: settings.path)
+                    throw ZooKeeperError.timeout(at: settings.path)
                 }
                 return result
             } catch {

@@ -85,6 +85,7 @@ struct ScheduleAdmin: Sendable {
             try await client.dataOfMany([Schedule.statePath(path)])
         }
         guard case let node?? = nodes.first, !node.bytes.isEmpty else { return false }
+        // The error is thrown when the schedule's status is read.
         return (try? ScheduleState(node, at: path)).map { !$0.timetable.isEmpty }
             ?? children.contains(ScheduleChild.schedulers.rawValue)
     }

@@ -145,7 +145,7 @@ struct Scheduler: Sendable {
             attempt: record.attempt, token: FencingToken(claim.stat.mzxid), isManual: record.isManual, hold: hold,
             check: .check(path, version: claim.stat.version))
         state.began(at: claim.stat.mtime, run.token)
-        var (outcome, reason): (Schedule.Outcome, String?) = (.succeeded, nil)
+        var (outcome, failure): (Schedule.Outcome, (any Error)?) = (.succeeded, nil)
         do {
             try await client.within(RecipeStep(.run, of: Self.recipe, at: schedule.path)) {
                 try await TimeLimit.run(schedule.timeLimit, on: client.runtime, expiry: run.expiry) {
@@ -154,15 +154,15 @@ struct Scheduler: Sendable {
             }
         } catch {
             let isInterrupted = await Standby.isStop(error, closing, on: client.runtime)
-            (outcome, reason) = isInterrupted ? (.interrupted, nil) : (.failed, "\(error)")
+            (outcome, failure) = isInterrupted ? (.interrupted, nil) : (.failed, error)
         }
         let time = client.runtime.now.duration(since: claim.moment)
-        state.end(outcome, at: claim.stat.mtime + time.wholeMilliseconds, reason: reason)
-        if let reason {
+        state.end(outcome, at: claim.stat.mtime + time.wholeMilliseconds, reason: failure.map { "\($0)" })
+        if let failure {
             client.tell(
                 RecipeEvent(
                     .failed, of: Self.recipe, at: schedule.path, after: time, token: run.token.rawValue,
-                    reason: reason.asRemark))
+                    reason: failure.descriptionForEvents.asRemark))
         }
         return outcome
     }
@@ -170,7 +170,7 @@ struct Scheduler: Sendable {
     /// Returns whether to hand over to a standby, because the job has failed too often in a row on this host.
     private func handsOver(after failures: Int) async -> Bool {
         guard let limit = schedule.handOverAfter, failures >= max(1, limit), closing.value == nil else { return false }
-        // If the listing fails, stay active and check again after the next failure.
+        // If the listing fails, stay active and check again after the next failure, which is reported like this one.
         guard let names = try? await client.children(of: schedule.schedulers.path).names,
             names.compactMap(ContenderName.init).count > 1
         else { return false }

@@ -36,6 +36,7 @@ struct TimetableText {
         guard words.count == 6 else { return words.count == 7 }
         // The sixth word may be a weekday, possibly mistyped, so treat it as a zone only if it looks like one.
         guard (try? CronField(last.lowercased()[...], .weekday)) == nil else { return false }
+        // The caller parses the word again, and throws the error then.
         return last.split(separator: "/").dropFirst().first?.first?.isLetter == true
             || (try? Zone.named(String(last))) != nil
     }

@@ -18,6 +18,10 @@ public struct Data: RandomAccessCollection, MutableCollection, RangeReplaceableC
     public mutating func replaceSubrange(_: Range<Int>, with: some Collection<UInt8>) {}
 }
 
+public protocol LocalizedError: Error {
+    var errorDescription: String? { get }
+}
+
 public typealias TimeInterval = Double
 
 public struct Date: Comparable, Hashable, Codable, Sendable {

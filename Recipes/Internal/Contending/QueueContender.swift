@@ -261,7 +261,8 @@ class QueueContender {
         do throws(ZooKeeperError) {
             try await client.deleteIfPresent(node(own.name.text))
         } catch {
-            if Cleaner.retries(after: error) || error.code == .cancelled { abandon(own) }
+            // The cleaner also reports a delete that the servers keep refusing.
+            if !error.isSessionOver { abandon(own) }
         }
     }
 

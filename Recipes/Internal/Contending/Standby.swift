@@ -21,6 +21,7 @@ enum Standby {
             }
             guard case let hold?? = granted else { return }
             let result = await hold.run { try await work(hold) }
+            // An error after a loss follows from that loss, which the hold has reported.
             guard case .failure(let error) = result, hold.loss == nil, !Task.isCancelled else { continue }
             guard hold.client.state.isOver || (error as? ZooKeeperError)?.code == .sessionExpired else { throw error }
         }

@@ -83,12 +83,12 @@ final class Attempt {
             do throws(ZooKeeperError) {
                 return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, body)
             } catch {
+                let error = error.afterWrite(if: mayHaveWritten)
+                mayHaveWritten = error.mayHaveWritten
                 // Report the invalid path that the caller passed, not the internal child path of the failed request.
                 if error.code == .badArguments, let violation = NodePath(path).violation {
                     throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
                 }
-                let error = error.afterWrite(if: mayHaveWritten)
-                mayHaveWritten = error.mayHaveWritten
                 guard afterLoss == .restarts, waits else { throw error }
                 client = try source.successor(of: client, after: error)
             }
@@ -111,8 +111,7 @@ final class Attempt {
             } catch {
                 let error = error.afterWrite(if: attempt.mayHaveWritten)
                 guard error.code == .cancelled else { throw error }
-                throw ZooKeeperError(expiry.isSet ? .deadlineExceeded : .cancelled, path: path)
-                    .afterWrite(if: error.mayHaveWritten)
+                throw expiry.error(at: path, on: client).afterWrite(if: error.mayHaveWritten)
             }
         }
     }
@@ -224,7 +223,7 @@ final class Attempt {
     /// - Returns: the watch's path, or `nil` if `limit` has passed.
     /// - Throws: `deadlineExceeded` if the attempt has a timeout of zero.
     func wait(upTo limit: Duration? = nil) async throws(ZooKeeperError) -> String? {
-        if isImmediate { throw ZooKeeperError(.deadlineExceeded, path: path) }
+        if isImmediate { throw .timeout(at: path) }
         parent = nil
         if let recipeTrace, !hasToldWaiting {
             hasToldWaiting = true

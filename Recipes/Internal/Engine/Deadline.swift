@@ -16,6 +16,8 @@ struct Deadline: Sendable {
     let isAsked: Bool
     /// Whether the timeout was zero: the call tries once, and its requests are not cut short.
     let isImmediate: Bool
+    /// The call's timeout, or zero if it has none.
+    private var timeout = Duration.zero
 
     /// The deadline of calls that have no timeout parameter.
     static let never = Deadline()
@@ -27,6 +29,7 @@ struct Deadline: Sendable {
         end = timeout.map { .at(runtime.now.advanced(by: $0), on: runtime) } ?? .never
         isAsked = true
         isImmediate = timeout.map { $0 <= .zero } ?? false
+        self.timeout = timeout ?? .zero
     }
 
     /// Creates the deadline of a non-blocking attempt, which fails with `connectionLoss` when there is no connection.
@@ -43,7 +46,7 @@ struct Deadline: Sendable {
     func limit<R: Sendable>(
         _ attempt: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
-        let expiry = Expiry()
+        let expiry = Expiry(timeout: timeout)
         let end = end
         switch end {
         case .never: return try await attempt(expiry)
@@ -99,8 +102,18 @@ extension Deadline.End {
 /// A flag that tells a cancelled attempt whether its deadline has passed.
 final class Expiry: Sendable {
     private let flag = Atomic(false)
+    private let timeout: Duration
+
+    init(timeout: Duration) { self.timeout = timeout }
 
     var isSet: Bool { flag.load(ordering: .acquiring) }
 
     func set() { flag.store(true, ordering: .releasing) }
+
+    /// Returns the error of an attempt that was cancelled: a timeout if the deadline has passed, otherwise `cancelled`.
+    ///
+    /// - Parameter message: replaces the standard explanation of a timeout.
+    func error(at path: String, on sessions: any SessionSource, _ message: String? = nil) -> ZooKeeperError {
+        isSet ? .timeout(at: path, message, after: (sessions.session, timeout)) : ZooKeeperError(.cancelled, path: path)
+    }
 }

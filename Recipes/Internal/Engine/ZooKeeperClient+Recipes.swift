@@ -25,7 +25,7 @@ extension ZooKeeperClient {
     }
 
     /// Reads many nodes, at most a hundred in each request and fewer if they are large. The result is `nil` for a node
-    /// that is missing or that the client may not read.
+    /// that is missing or that the client may not read. The second case is reported.
     func dataOfMany(_ paths: [String]) async throws(ZooKeeperError) -> [NodeData?] {
         var nodes: [NodeData?] = []
         nodes.reserveCapacity(paths.count)
@@ -33,11 +33,31 @@ extension ZooKeeperClient {
         while nodes.count < paths.count {
             let start = nodes.count
             for answer in try await read(paths[start..<min(start + batch.count, paths.count)].map { .data($0) }) {
+                if case .failed(let error) = answer, error.code != .noNode {
+                    reportSkipped(paths[nodes.count], ZooKeeperError(error.code))
+                }
                 if case .data(let node) = answer { nodes.append(node) } else { nodes.append(nil) }
             }
             batch.learn(nodes[start...].lazy.map { $0?.bytes.count ?? 0 }.max())
         }
         return nodes
+    }
+
+    /// Decodes one of a recipe's many nodes. A node that cannot be decoded is reported, and the result is `nil`.
+    func decode<Value: ConfigurationValue>(_ bytes: [UInt8], at path: String, of recipe: String) -> Value? {
+        do {
+            return try Value(configurationBytes: bytes)
+        } catch {
+            reportSkipped(path, of: recipe, error)
+            return nil
+        }
+    }
+
+    /// Reports that a recipe leaves out a node. The event's path is the node's parent, so that the warnings about many
+    /// siblings are limited together.
+    func reportSkipped(_ path: String, of recipe: String = "recipe", _ error: any Error) {
+        let parent = NodePath(path).parent?.text ?? path
+        report(error, of: recipe, at: parent, "the node \(NodeName(ofNodeAt: path).text) is skipped")
     }
 
     /// The result of reading and watching one of many nodes.
@@ -68,6 +88,7 @@ extension ZooKeeperClient {
             let (node, watch) = try await watchData(at: path)
             return WatchedRead(place: place, node: node, watch: watch)
         } catch {
+            if error.code == .noAuth { reportSkipped(path, ZooKeeperError(.noAuth)) }
             return WatchedRead(place: place, error: error.code == .noNode || error.code == .noAuth ? nil : error)
         }
     }

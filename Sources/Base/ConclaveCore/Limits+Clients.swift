@@ -29,6 +29,11 @@ extension Limits {
         beyond: "The call throws `throttled`, or `badArguments` when connecting.",
         reason: "Each is sent again on every connection.")
 
+    package static let printedWarnings = Limit(
+        "warnings a minute on standard error, if a program has no `instruments`", 30, .items,
+        beyond: "Further warnings are counted, and the next line gives their number. Errors have a limit of their own.",
+        reason: "An outage must not flood the log.")
+
     package static let undeliveredEvents = Limit(
         "events that wait for a program's `instruments` or `onEvent`", 1_000, .items,
         beyond: "The oldest ones are lost.",
@@ -41,7 +46,7 @@ extension Limits {
             "In a client",
             [
                 clientRequest, clientAnswer, clientUnreadEvents, clientRequests, clientOutput, credentials,
-                undeliveredEvents,
+                printedWarnings, undeliveredEvents,
             ]
         )
     ]

@@ -50,6 +50,20 @@ public struct ZooKeeperError: Error, Sendable {
         return error
     }
 
+    /// Whether the call failed because no server was reachable or able to serve it, so that it may succeed later.
+    ///
+    /// This is true for a lost connection or session, for a request without a reply in time, and for a write to a
+    /// read-only server. For `deadlineExceeded` it tells an outage from ordinary waiting, such as for a busy lock, and
+    /// ``underlying`` then describes the outage. A web service answers such an error with status 503.
+    public var isUnavailable: Bool {
+        switch code {
+        case .unreachable, .connectionLoss, .operationTimeout, .requestTimeout, .sessionExpired, .sessionMoved,
+            .notReadOnly:
+            true
+        default: (underlying as? ZooKeeperError)?.isUnavailable ?? false
+        }
+    }
+
     /// Whether the session is over, so that no later call on the same client can succeed.
     public var isSessionOver: Bool {
         code == .sessionExpired || code == .authenticationFailed || code == .closed || code == .unreachable

@@ -94,6 +94,12 @@ public final class EnsembleClient: SessionSource {
         }
     }
 
+    /// Whether the current session is connected; see ``ZooKeeperClient/isConnected``. Use it for a readiness probe.
+    ///
+    /// It never waits. Like ``session``, it starts a new session if there is none, so a service that has made no call
+    /// yet becomes ready too.
+    public var isConnected: Bool { !state.withLock { $0.isClosed } && session.isConnected }
+
     /// The most recent session, if any. Unlike ``session``, this never opens a new one.
     package var latest: ZooKeeperClient? { state.withLock { $0.session } }
 

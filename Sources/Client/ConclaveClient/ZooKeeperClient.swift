@@ -163,6 +163,15 @@ public final class ZooKeeperClient: Sendable {
     /// The current state of the session.
     public var state: SessionState { driver.sessionState }
 
+    /// Whether the client is connected to a server that has a quorum, and is not being closed. It sends no request.
+    ///
+    /// A server that freezes counts as connected until the client gives it up, which takes at most two thirds of the
+    /// session timeout.
+    public var isConnected: Bool {
+        let state = state
+        return (state == .connected || state == .reconnected) && !scopes.isClosing
+    }
+
     /// A sequence of the session's states, starting with the current state.
     public var states: SessionStates { SessionStates(driver: driver) }
 }

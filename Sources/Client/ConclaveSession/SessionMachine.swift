@@ -116,6 +116,9 @@ package struct SessionMachine: Sendable {
     /// Whether there are bytes to send on the current connection.
     package var hasOutput: Bool { requests.hasOutput }
 
+    /// Whether ``takeEvents(now:)`` may return an event.
+    package var hasEvents: Bool { journal.hasNews }
+
     /// Returns the lifecycle events since the last call, in order. No events follow the end of the session.
     package mutating func takeEvents(now: Instant) -> [ClientEvent] { journal.take(holds: now < hold.validUntil) }
 
@@ -158,6 +161,24 @@ package struct SessionMachine: Sendable {
 
     /// Whether each server has failed once since the last connection, or since the start.
     package var hasTriedAllHosts: Bool { servers.hasTriedAll }
+
+    /// Returns why the servers cannot serve this session now, or `nil` if they can as far as the client knows.
+    ///
+    /// - Parameter patience: how long a connected server may leave requests unanswered without counting as frozen.
+    package func outage(patience: Duration, now: Instant) -> String? {
+        switch status {
+        case .over(let end): return end.reason
+        case .readOnly: return "\(servers.current) has lost its quorum"
+        case .connecting, .suspended:
+            let detail = journal.lastFailure.isEmpty ? "\(servers.current) has not answered" : journal.lastFailure
+            return "there is no connection to a server: " + detail
+        case .connected, .reconnected:
+            guard let since = keepAlive.silentSince(oldestRequest: requests.sent.first?.sentAt),
+                now.duration(since: since) >= patience
+            else { return nil }
+            return "\(servers.current) has not answered for \(now.milliseconds(since: since)) ms"
+        }
+    }
 
     /// Returns whether the machine is still waiting for the result of this name lookup.
     package func isResolving(_ attempt: UInt32) -> Bool {
@@ -506,7 +527,7 @@ package struct SessionMachine: Sendable {
     }
 
     private mutating func establish(_ response: ConnectResponse, sentAt: Instant, now: Instant) {
-        let readOnly = response.readOnly ?? false
+        let (readOnly, askedTimeout) = (response.readOnly ?? false, timeoutMilliseconds)
         identity = SessionIdentity(session: response.session, password: response.password)
         // Keep the shortest timeout. Apache ZooKeeper and earlier Conclave releases renegotiate it on each connection,
         // but their next leader reverts to the session's original timeout.
@@ -527,6 +548,7 @@ package struct SessionMachine: Sendable {
         }
         wasEstablished = true
         journal.established(status, at: servers.current)
+        journal.granted(timeoutMilliseconds: timeoutMilliseconds, insteadOf: askedTimeout)
         keepAlive.established(wantsConfirmation: !readOnly && hold.asksForConfirmation, now: now)
         restoreSessionState(now: now)
     }

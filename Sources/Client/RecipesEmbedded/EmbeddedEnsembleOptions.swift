@@ -31,7 +31,8 @@ public struct EmbeddedEnsembleOptions: Sendable {
     /// and the secret already determine.
     public var serverSettings: [String: String]
     /// Receives the server's events, one at a time and in order. Log them, because they say why a replica is waiting
-    /// and whether its disk has failed. The events of the client go to the `instruments` in ``client``.
+    /// and whether its disk has failed. The events of the client go to the `instruments` in ``client``. If
+    /// neither is set, the server's errors go to standard error, together with the client's warnings and errors.
     public var onEvent: (@Sendable (ServerEvent) -> Void)?
 
     /// Creates options. Each parameter sets the property of the same name.

@@ -7,19 +7,33 @@ import ConclaveSystem
 struct EmbeddedReplica {
     private let plan: ReplicaPlan
     private let events: EventDispatcher<ServerEvent>
+    /// Where problems go if the application listens neither to the server nor to the client.
+    private let log: WarningLog?
 
     init(_ plan: ReplicaPlan, onEvent: (@Sendable (ServerEvent) -> Void)?) {
         self.plan = plan
-        events = EventDispatcher(onEvent ?? { _ in })
+        let log = onEvent == nil && plan.client.instruments == nil ? WarningLog.standardError : nil
+        self.log = log
+        events = EventDispatcher { event in
+            onEvent?(event)
+            // The server's warnings are left out, because a healthy start has some, such as for a peer that is late.
+            if event.level == .error { log?.write(.error, topic: event.kind, event.description) }
+        }
+    }
+
+    /// Reports something about the replica's own settings or directory.
+    private func tell(_ notice: ServerEvent) {
+        events.tell(notice)
+        log?.write(notice.level, topic: notice.message, notice.description)
     }
 
     func run(_ body: (EnsembleClient) async throws -> Void) async throws {
-        for notice in plan.notices { events.tell(notice) }
+        for notice in plan.notices { tell(notice) }
         let server = plan.server.map { EmbeddedServer($0, members: plan.connectString, events: events) }
         var failure: (any Error)?
         do {
             let directory = try await DataDirectory.prepare(for: plan)
-            if let warning = directory.warning { events.tell(ServerEvent(.warning, warning)) }
+            if let warning = directory.warning { tell(ServerEvent(.warning, warning)) }
             var options = plan.client
             options.sessionFile = directory.sessionFile
             if let server { options.isLocalServerServing = { server.isServing } }

@@ -88,7 +88,8 @@ public final class TestEnsemble: Sendable {
 
     /// Closes the sessions, stops the servers and discards their data. May be called repeatedly.
     public func stop() async {
-        // Clear any faults first, because closing a session gracefully needs working servers.
+        // Clear any faults first, because closing a session gracefully needs working servers. If a server
+        // cannot restart, its sessions are discarded with the data below.
         try? await recover()
         let clients = clients.withLock { clients in
             defer { clients = Clients() }

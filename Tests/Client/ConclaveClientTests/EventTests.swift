@@ -163,8 +163,9 @@ struct EventTests {
         #expect(ClientCall("getData", path: "/a\u{2028}b").description == "getData: /a\u{FFFD}b")
         #expect(RecipeStep(.hold, of: "lock", at: "/a\u{7}").description == "lock hold: /a^G")
         let grant = RecipeEvent(.granted, of: "lock", at: "/a\n", after: .milliseconds(12), token: 7)
-        #expect(grant.description == "got after 12 ms lock /a^J, token 7")
+        #expect(grant.description == "acquired the lock at /a^J after 12 ms, token 7")
         #expect(
-            RecipeEvent(.lost, of: "lock", at: "/a", reason: "gone\n").description == "lost lock /a: gone^J")
+            RecipeEvent(.lost, of: "lock", at: "/a", reason: "gone\n").description == "lost the lock at /a: gone^J")
+        #expect("\(grant.kind) \(event.kind) \(RecipeStep.Kind.hold)" == "granted connectionLost hold")
     }
 }

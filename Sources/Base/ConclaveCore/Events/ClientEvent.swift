@@ -1,12 +1,15 @@
 /// An event about a client's session or connection, for logs and metrics.
 public struct ClientEvent: Hashable, Sendable {
     /// The kind of a client event. Later releases may add more kinds.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
         /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The name of the kind.
+        public var description: String { rawValue }
     }
 
     /// The kind of event.
@@ -36,6 +39,8 @@ extension ClientEvent.Kind {
     public static let connected = Self(rawValue: "connected")
     /// The session has been resumed on a new connection.
     public static let reconnected = Self(rawValue: "reconnected")
+    /// The server has granted another session timeout than the client asked for. The reason names both.
+    public static let timeoutChanged = Self(rawValue: "timeoutChanged")
     /// Connected to a server that has lost its quorum.
     public static let readOnly = Self(rawValue: "readOnly")
     /// The connection is lost, and the client is reconnecting.
@@ -59,7 +64,7 @@ extension ClientEvent {
     public var level: EventLevel {
         switch kind {
         case .connecting: .debug
-        case .connectionLost, .readOnly, .holdLapsed: .warning
+        case .connectionLost, .readOnly, .holdLapsed, .timeoutChanged: .warning
         case .expired, .authenticationFailed, .unreachable: .error
         default: .info
         }
@@ -77,6 +82,7 @@ extension ClientEvent: CustomStringConvertible {
             case .attemptFailed: "could not establish a session with \(server)"
             case .connected: "connected to \(server), \(session)"
             case .reconnected: "connected to \(server) again, \(session)"
+            case .timeoutChanged: "\(server) has changed the session timeout"
             case .readOnly: "connected to \(server), which is read-only, \(session)"
             case .connectionLost: "lost the connection to \(server), \(session)"
             case .holdLapsed: "the hold window of \(session) has closed"

@@ -3,12 +3,15 @@
 /// It contains paths of files, zxids, session ids and addresses, never the data of nodes or credentials.
 public struct ServerEvent: Hashable, Sendable {
     /// The kind of a server event. Later releases may add more kinds.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
         /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The name of the kind.
+        public var description: String { rawValue }
     }
 
     /// The kind of event.

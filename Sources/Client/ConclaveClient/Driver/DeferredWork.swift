@@ -15,6 +15,8 @@ final class DeferredWork {
     var states: [(observer: AsyncStream<SessionState>.Continuation, state: SessionState)] = []
     /// The signal to fire if an outage has just begun.
     var outage: OneShot<Void>?
+    /// The session events for the warning log; see ``EventReporter/warn(of:foundNoServer:)``.
+    var warnings: [(event: ClientEvent, foundNoServer: Bool)] = []
     var events: [(target: WatchTarget, watcher: WatcherID, event: WatchEvent)] = []
     var endings: [(target: WatchTarget, code: ZooKeeperError.Code)] = []
 }

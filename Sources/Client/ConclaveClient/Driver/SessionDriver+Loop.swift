@@ -80,16 +80,26 @@ extension SessionDriver {
             case .resolve, .connect, .disconnect, .holdLapsed, .probe, .check, .kerberos: break
             }
         }
+        var foundNoServer = false
         if case .connecting = state.machine.status, state.machine.hasTriedAllHosts {
+            foundNoServer = true
             deferred.outage = state.beginOutage() ?? deferred.outage
         }
-        guard let dispatcher else { return }
-        for event in state.machine.takeEvents(now: runtime.turn) { dispatcher.tell(event) }
+        guard state.machine.hasEvents else { return }
+        for event in state.machine.takeEvents(now: runtime.turn) {
+            reporter.dispatcher?.tell(event)
+            if reporter.log != nil { deferred.warnings.append((event, foundNoServer)) }
+        }
     }
 
     /// Delivers the collected results and performs the actions in order, then sends the output and resets the timer.
     /// Runs outside the lock.
     private func perform() {
+        // Print warnings before any caller is resumed, because that caller may end the process.
+        if !deferred.warnings.isEmpty {
+            for (event, foundNoServer) in deferred.warnings { reporter.warn(of: event, foundNoServer: foundNoServer) }
+            deferred.warnings = []
+        }
         deferred.outage.take()?.fire(())
         for (observer, state) in deferred.states { observer.yield(state) }
         deferred.states.removeAll(keepingCapacity: true)
@@ -191,7 +201,7 @@ extension SessionDriver {
 
     private func sessionOver() {
         runtime.stop()
-        dispatcher?.finish()
+        reporter.dispatcher?.finish()
         let observers = state.withLock { state in
             defer { state.observers = [:] }
             return state.observersInOrder

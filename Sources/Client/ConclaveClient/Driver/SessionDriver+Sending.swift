@@ -17,7 +17,7 @@ extension SessionDriver {
         var job = first
         for _ in 0..<Self.roundsPerSender {
             // Record the session before its first request is sent, so that it is on file before it can own a node.
-            sessionFile?.record(ticket)
+            sessionFile?.record(ticket) { self.reporter.tell($0) }
             let result = job.connection.send(job.bytes, from: job.offset)
             switch state.withLock({ $0.finished(job, result) }) {
             case .done: return

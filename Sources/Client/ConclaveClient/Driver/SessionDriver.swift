@@ -39,15 +39,13 @@ package final class SessionDriver: Sendable {
     private let defaultACL: [ACL]?
     /// Whether the session authenticates with a credential or a client certificate.
     private let hasIdentity: Atomic<Bool>
-    /// The user's hooks for logging, metrics and tracing, if any.
-    let instruments: (any ClientInstruments)?
-    /// Delivers session events to the instruments.
-    let dispatcher: EventDispatcher<ClientEvent>?
+    let reporter: EventReporter
 
     init(
         _ options: ZooKeeperClient.Options, servers: String, runtime: any ClientRuntime, sessionFile: SessionFile?
     ) throws(ZooKeeperError) {
-        let (servers, session) = (try ConnectString(servers), try options.sessionOptions())
+        let servers = try ConnectString(servers)
+        var session = try options.sessionOptions()
         self.runtime = runtime
         self.sessionFile = sessionFile
         unreadEventBytes = options.maximumUnreadEventBytes
@@ -57,10 +55,8 @@ package final class SessionDriver: Sendable {
         self.tls = tls
         kerberos = options.credentials.first { $0.scheme == "kerberos" }.map(KerberosLogin.init)
         hasIdentity = Atomic(!options.credentials.isEmpty || tls?.context.certificate != nil)
-        instruments = options.instruments
-        dispatcher = options.instruments.map { instruments in
-            EventDispatcher(on: runtime.executor) { instruments.happened($0) }
-        }
+        reporter = EventReporter(options, on: runtime)
+        session.recordsEvents = reporter.isListening
         chroot = servers.chroot
         hasRequestTimeout = session.requestTimeoutMilliseconds != nil
         let machine = SessionMachine(session, servers: servers, seed: runtime.random())
@@ -69,6 +65,9 @@ package final class SessionDriver: Sendable {
     }
 
     // MARK: Session properties
+
+    /// The user's hooks for logging, metrics and tracing, if any.
+    var instruments: (any ClientInstruments)? { reporter.instruments }
 
     var identity: SessionIdentity { state.withLock { $0.machine.identity } }
     var timeoutMilliseconds: Int32 { state.withLock { $0.machine.timeoutMilliseconds } }

@@ -16,6 +16,8 @@ public struct JoinedInstruments: ClientInstruments {
     /// Combines the given instruments. With an empty list, all events are discarded.
     public init(_ parts: any ClientInstruments...) { self.parts = parts }
 
+    var isEmpty: Bool { parts.isEmpty }
+
     /// Forwards the event to each instrument in order.
     public func happened(_ event: ClientEvent) {
         for part in parts { part.happened(event) }
@@ -59,4 +61,10 @@ public struct JoinedInstruments: ClientInstruments {
             return failure.withLock { $0 }
         }
     }
+}
+
+extension ClientInstruments where Self == JoinedInstruments {
+    /// Instruments that discard all events at no cost. They turn off the warnings that a client without instruments
+    /// prints to standard error: `ZooKeeperClient.Options(instruments: .silent)`.
+    public static var silent: JoinedInstruments { JoinedInstruments() }
 }

@@ -3,12 +3,15 @@ public import ConclaveCore
 /// An event from a recipe, such as acquiring or losing a lock, a leadership term or a lease.
 public struct RecipeEvent: Hashable, Sendable {
     /// The kind of a recipe event. Later releases may add more kinds.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name of the kind, suitable as a metric label.
         public let rawValue: String
 
         /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The name of the kind.
+        public var description: String { rawValue }
 
         /// The caller has started to wait, because the resource is held by others.
         public static let waiting = Self(rawValue: "waiting")
@@ -20,8 +23,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let released = Self(rawValue: "released")
         /// The caller has lost the resource without releasing it.
         public static let lost = Self(rawValue: "lost")
-        /// Background work has failed, and there is no caller to receive the error. The work is a scheduled job, a
-        /// participant's step, or a background repair. The event's reason names the work.
+        /// A recipe has met an error that it does not throw. The event's reason gives the error, and says what the
+        /// recipe has retried, skipped, given up or set aside.
         public static let failed = Self(rawValue: "failed")
         /// A schedule has skipped one or more of its due runs.
         public static let skipped = Self(rawValue: "skipped")
@@ -70,19 +73,21 @@ extension RecipeEvent: CustomStringConvertible {
     /// A one-line description for logs.
     public var description: String {
         let after = duration.map { " after \($0.wholeMilliseconds) ms" } ?? ""
+        let subject = "the \(recipe) at \(path)"
+        let held = recipe == "election" ? "the leadership of " + subject : subject
         let sentence =
             switch kind {
-            case .waiting: "waits for"
-            case .gaveUp: "gave up waiting\(after) for"
-            case .granted: "got\(after)"
-            case .released: "released\(after)"
-            case .lost: "lost\(after)"
-            case .failed: "failed\(after) in"
-            case .skipped: "skipped due times of"
-            case .differs: "has a different timetable from"
-            default: kind.rawValue
+            case .waiting: "waiting for \(held)"
+            case .gaveUp: "gave up waiting for \(held)\(after)"
+            case .granted: "acquired \(held)\(after)"
+            case .released: "released \(held)\(after)"
+            case .lost: "lost \(held)\(after)"
+            case .failed: "\(subject) met an error\(after)"
+            case .skipped: "\(subject) skipped due times"
+            case .differs: "\(subject) has a different timetable"
+            default: "\(subject) reports \(kind)"
             }
         let token = token.map { ", token \($0)" } ?? ""
-        return "\(sentence) \(recipe) \(path)\(token)\(reason.map { ": " + $0 } ?? "")".visible()
+        return "\(sentence)\(token)\(reason.map { ": " + $0 } ?? "")".visible()
     }
 }

@@ -3,12 +3,15 @@ import ConclaveCore
 /// A phase of a recipe that can be timed or traced; see ``ClientInstruments/within(_:_:)``.
 public struct RecipeStep: Hashable, Sendable {
     /// The kind of a step. Later releases may add more kinds.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// A name for spans and metrics.
         public let rawValue: String
 
         /// Creates a kind from its name.
         public init(rawValue: String) { self.rawValue = rawValue }
+
+        /// The name of the kind.
+        public var description: String { rawValue }
 
         /// The wait to acquire a lock or another resource.
         public static let wait = Self(rawValue: "wait")

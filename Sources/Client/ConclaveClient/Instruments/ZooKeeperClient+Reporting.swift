@@ -13,5 +13,16 @@ extension ZooKeeperClient {
 
 extension Error {
     /// A description that quotes none of the data that was being encoded or decoded.
-    package var descriptionForEvents: String { String(describing: self) }
+    ///
+    /// An error of `Codable` is reduced to its coding path, the missing key and the expected type, also if another
+    /// error wraps it. Any other error describes itself.
+    package var descriptionForEvents: String {
+        if let error = self as? ZooKeeperError {
+            let own = ZooKeeperError(error.code, path: error.path, message: error.message).description
+            return error.underlying.map { own + ", caused by " + $0.descriptionForEvents } ?? own
+        }
+        if let description = CodingErrorText.description(of: self) { return description }
+        guard let wrapped = CodingErrorText.description(within: self) else { return String(describing: self) }
+        return "\(type(of: self as Any)), caused by \(wrapped)"
+    }
 }

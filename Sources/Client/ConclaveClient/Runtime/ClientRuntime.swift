@@ -24,6 +24,9 @@ package protocol ClientRuntime: AnyObject, Sendable {
     var executor: (any TaskExecutor)? { get }
     /// Whether locks use their optimisations. Only the simulator turns them off, to check the plain algorithm.
     var usesLockShortcuts: Bool { get }
+    /// Where warnings go if the client has no instruments. The default is `nil`, which keeps simulations and tests
+    /// silent.
+    var warningLog: WarningLog? { get }
     /// Schedules `work` on the event loop. Work runs in the order of submission.
     func submit(_ work: @escaping @Sendable () -> Void)
     /// Returns a new runtime with the same clock and network, on which an unconfirmed close can be repeated. The
@@ -63,6 +66,8 @@ package protocol ClientConnection: AnyObject, Sendable {
 
 extension ClientRuntime {
     package var usesLockShortcuts: Bool { true }
+
+    package var warningLog: WarningLog? { nil }
 
     package func runtimeForClosing() -> (any ClientRuntime)? { nil }
 

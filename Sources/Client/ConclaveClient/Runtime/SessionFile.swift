@@ -20,6 +20,7 @@ package final class SessionFile: Sendable {
 
     /// The session of the file's previous owner, if that client exited without closing it.
     package let predecessor: SessionTicket?
+    private let path: String
     private let origin: [UInt8]
     private let state: Mutex<State>
     /// Writes and closes the file. A stalled disk must block neither the thread of all sessions nor a shutdown.
@@ -50,6 +51,7 @@ package final class SessionFile: Sendable {
         predecessor = record?.origin == origin ? record?.ticket : nil
         state = Mutex(State(file: file))
         self.writer = writer
+        self.path = path
     }
 
     deinit { release() }
@@ -61,13 +63,24 @@ package final class SessionFile: Sendable {
     }
 
     /// Writes the ticket, unless it is there already or there is no session yet.
-    package func record(_ ticket: SessionTicket) {
+    ///
+    /// - Parameter report: receives an event if the write fails, on the thread that writes.
+    package func record(_ ticket: SessionTicket, report: @escaping @Sendable (RecipeEvent) -> Void = { _ in }) {
         state.withLock { state in
             guard ticket.session != .none, ticket.session != state.recorded else { return }
             state.recorded = ticket.session
             let bytes = SessionRecord(origin: origin, ticket: ticket).bytes
-            // A full disk must not stop the client. Without a record, a crashed client's session simply times out.
-            if let file = state.file { writer.perform { try? file.replace(with: bytes) } }
+            guard let file = state.file else { return }
+            writer.perform { [path] in
+                do {
+                    try file.replace(with: bytes)
+                } catch {
+                    // A full disk must not stop the client.
+                    let reason =
+                        "the session is not recorded, so after a crash its locks stay until it expires: \(error)"
+                    report(RecipeEvent(.failed, of: "session file", at: path, reason: reason))
+                }
+            }
         }
     }
 

@@ -61,6 +61,8 @@ package final class SystemRuntime: ClientRuntime {
 
     package var executor: (any TaskExecutor)? { nil }
 
+    package var warningLog: WarningLog? { .standardError }
+
     package func submit(_ work: @escaping @Sendable () -> Void) { loop.submit(work) }
 
     // MARK: On the loop

@@ -28,7 +28,11 @@ final class TimeLimitedWorker: Sendable {
             self.unfinishedCount.subtract(1, ordering: .releasing)
         }
         if !isQueued { unfinishedCount.subtract(1, ordering: .relaxed) }
-        guard !isStalled else { return }
+        if !isStalled { waitUntilIdle(limitMilliseconds: limitMilliseconds) }
+    }
+
+    /// Blocks until all queued jobs have run or the time limit has passed.
+    func waitUntilIdle(limitMilliseconds: Int) {
         for _ in 0..<limitMilliseconds {
             if unfinishedCount.load(ordering: .acquiring) == 0 { return }
             ThreadHandle.pause(milliseconds: 1)

@@ -93,6 +93,9 @@ package struct Cleaner: Sendable {
         if let repair {
             if let failure, client.repairs.isOpen(repair) { report(repair, because: failure.description) }
             client.repairs.end(repair)
+        } else if let failure, !failure.isSessionOver, failure.code != .noNode, failure.code != .badVersion {
+            // In the excluded cases the node is gone, or belongs to another client by now.
+            client.report(failure, of: "node", at: failure.path ?? "/", "the node stays until the session ends")
         }
         client.cleanups.finished()
     }

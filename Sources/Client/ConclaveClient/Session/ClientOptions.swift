@@ -90,8 +90,9 @@ extension ZooKeeperClient {
         /// Creating the client throws `badArguments` with the path if a live client, even a paused one, has locked the
         /// file. It also throws for a symbolic link, another user's file, or a file with unrelated content.
         public var sessionFile: String?
-        /// The hooks for logs, metrics and traces. Use ``JoinedInstruments`` to combine several. The default is `nil`,
-        /// which has no overhead.
+        /// The hooks for logs, metrics and traces. Use ``JoinedInstruments`` to combine several. With the default,
+        /// `nil`, warnings and errors go to standard error, with repeats limited, and calls have no overhead.
+        /// ``ClientInstruments/silent`` turns that output off.
         public var instruments: (any ClientInstruments)?
 
         /// Creates options with the default values.
@@ -195,7 +196,6 @@ extension ZooKeeperClient {
             }
             options.resumed = resume.map { SessionIdentity(session: $0.session, password: $0.password) }
             options.pingsOften = pingsOften
-            options.recordsEvents = instruments != nil
             return options
         }
 

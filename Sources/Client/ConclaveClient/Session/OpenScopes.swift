@@ -80,7 +80,7 @@ package final class OpenScopes: Sendable {
         }
         // If cancelling the bodies also cancels this task, then this task is a body or a child task of a body. Stop
         // waiting for its enclosing scopes, which would deadlock. An unstructured task started by a body is not
-        // cancelled, and does wait.
+        // cancelled, and does wait. The wait throws only on cancellation.
         if let innermost = Ticket.innermost, (try? await drained.wait()) == nil {
             for ticket in sequence(first: innermost, next: \.outer) where ticket.scopes === self { ticket.leave() }
         }

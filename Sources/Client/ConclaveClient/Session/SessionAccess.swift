@@ -3,14 +3,15 @@ import ConclaveCore
 /// The servers and options that another client needs, in addition to a session's ticket, to connect to that session.
 package struct SessionAccess: Sendable {
     package let servers: String
-    /// The original client's timeouts, credentials and TLS settings. All other options have their defaults.
+    /// The original client's timeouts, credentials and TLS settings. The other client is silent, because it is normal
+    /// for it to find that the session has ended.
     package let options: ZooKeeperClient.Options
 
     package init(servers: String, options: ZooKeeperClient.Options) {
         self.servers = servers
         self.options = ZooKeeperClient.Options(
             tls: options.tls, sessionTimeout: options.sessionTimeout, connectTimeout: options.connectTimeout,
-            credentials: options.credentials)
+            credentials: options.credentials, instruments: .silent)
     }
 
     /// Closes the session of a dead client. Recipes treat this like an expiry: locks are not released cleanly, so lock

@@ -17,7 +17,7 @@ extension SessionDriver {
     var isCloseUnconfirmed: Bool { state.withLock { $0.machine.end?.cause == .closed && !$0.wasEndedByServer } }
 
     /// Waits until the instruments have received all events. Call this only after the session has ended.
-    func waitUntilDelivered() async { await dispatcher?.waitUntilDelivered() }
+    func waitUntilDelivered() async { await reporter.dispatcher?.waitUntilDelivered() }
 
     func closeInBackground() {
         runtime.submit {
@@ -56,6 +56,12 @@ extension SessionDriver {
     // MARK: Outages
 
     var lacksConnection: Bool { state.withLock { $0.machine.end == nil && $0.isInOutage } }
+
+    /// See `SessionMachine.outage(patience:now:)`.
+    func outageReason(patience: Duration) -> String? {
+        let now = runtime.sessionNow
+        return state.withLock { $0.machine.outage(patience: patience, now: now) }
+    }
 
     var outage: OneShot<Void> { state.withLock { $0.outage } }
 

@@ -16,7 +16,8 @@ extension ZooKeeperClient: SessionSource {
 }
 
 extension SessionSource {
-    /// Returns the session that replaces `lost`, after a call on `lost` has thrown `error`.
+    /// Returns the session that replaces `lost`, after a call on `lost` has thrown `error`. An error that names a
+    /// path is reported, because the caller does not throw it.
     ///
     /// - Parameter whileUnreachable: whether to continue even if no server was reachable for a whole `connectTimeout`.
     /// - Throws: `error`, if a new session would not help, the task is cancelled, or the source has no other session.
@@ -28,6 +29,7 @@ extension SessionSource {
         }
         let next = session
         guard next !== lost else { throw error }
+        if let path = error.path { lost.report(error, of: "recipe", at: path, "it continues in a new session") }
         return next
     }
 
@@ -40,6 +42,7 @@ extension SessionSource {
 
     /// Returns the session that replaces `client`, or `nil` if `client` is still alive or cannot be replaced.
     package func successor(of client: ZooKeeperClient) -> ZooKeeperClient? {
+        // The error only repeats why the session has ended, which its last event has reported.
         client.state.isOver ? try? successor(ofEnded: client) : nil
     }
 

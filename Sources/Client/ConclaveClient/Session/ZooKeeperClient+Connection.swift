@@ -6,6 +6,14 @@ extension ZooKeeperClient {
     /// server without success.
     package var lacksConnection: Bool { driver.lacksConnection }
 
+    /// Returns an `unreachable` error that says why the servers cannot serve this session now, or `nil` if they can as
+    /// far as the client knows.
+    ///
+    /// - Parameter patience: how long a connected server may leave requests unanswered without counting as frozen.
+    package func outage(patience: Duration) -> ZooKeeperError? {
+        driver.outageReason(patience: patience).map { ZooKeeperError(.unreachable, message: $0) }
+    }
+
     /// Returns when ``lacksConnection`` is true.
     package func untilDisconnected() async throws(CancellationError) { try await driver.outage.wait() }
 

@@ -30,7 +30,8 @@ public final class Watch: Sendable {
         if cell.value == nil { driver.drop(id) }
     }
 
-    /// The event that triggered the watch, or `nil` if the watch has not fired.
+    /// The event that triggered the watch, or `nil` if the watch has not fired. If the watch has ended without an
+    /// event, ``fired()`` throws the reason.
     public var event: WatchEvent? { try? cell.value?.get() }
 
     /// Waits for the change. Any number of tasks may call this, even after the watch has fired, and all get the same
@@ -39,6 +40,7 @@ public final class Watch: Sendable {
     /// - Throws: `cancelled` if the calling task is cancelled (the watch stays armed), `sessionExpired`, `closed`,
     ///   `authenticationFailed` when the session ends first, `noWatcher` if the watch was removed.
     public func fired() async throws(ZooKeeperError) -> WatchEvent {
+        // The wait throws only when the task is cancelled.
         guard let result = try? await cell.wait() else {
             throw ZooKeeperError(
                 .cancelled, path: path, message: "watch: the task was cancelled, the watch stays armed")

@@ -53,6 +53,13 @@ struct KeepAlive: Sendable {
         return lastProofSentAt.advanced(byMilliseconds: pingMilliseconds)
     }
 
+    /// Returns since when the server has sent nothing although it owes a reply, or `nil` if it owes none.
+    ///
+    /// - Parameter oldestRequest: when the oldest request in flight was sent.
+    func silentSince(oldestRequest: Instant?) -> Instant? {
+        [oldestRequest, pings.first].compactMap { $0 }.min().map { max($0, lastReceivedAt) }
+    }
+
     var awaitsPing: Bool { !pings.isEmpty }
 
     mutating func beginSearch(now: Instant) { (searchBegan, pings, confirmation) = (now, [], .none) }

@@ -16,6 +16,8 @@ struct SessionJournal: Sendable {
 
     init(isEnabled: Bool, session: SessionID) { (self.isEnabled, self.session) = (isEnabled, session) }
 
+    var hasNews: Bool { hasLapsed || !events.isEmpty }
+
     mutating func take(holds: Bool) -> [ClientEvent] {
         if holds, exchange(&hasLapsed, with: false) { record(.holdRestored) }
         return exchange(&events, with: [])
@@ -29,6 +31,11 @@ struct SessionJournal: Sendable {
     mutating func established(_ status: SessionStatus, at host: HostAddress) {
         server = host
         record(status == .readOnly ? .readOnly : status == .reconnected ? .reconnected : .connected, host)
+    }
+
+    mutating func granted(timeoutMilliseconds granted: Int32, insteadOf asked: Int32) {
+        guard granted != asked else { return }
+        record(.timeoutChanged, server, "the client asked for \(asked) ms and got \(granted) ms")
     }
 
     mutating func connectionLost(_ reason: String) {

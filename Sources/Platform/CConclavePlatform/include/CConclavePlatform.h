@@ -122,6 +122,9 @@ char **conclave_arguments(void);
 /// The process's environment as a null-terminated array of `NAME=value` strings; see environ(7).
 char **conclave_environment(void);
 
+/// Whether descriptor 2 still refers to the standard error with which the process was started; 1 if so, otherwise 0.
+int conclave_has_standard_error(void);
+
 /// ioctl(TIOCGWINSZ): the size of a terminal, 0 on success.
 static inline int conclave_window_size(int descriptor, unsigned short *columns, unsigned short *rows) {
     struct winsize size = {0};

@@ -31,7 +31,8 @@ final class DemoWorld: Sendable {
     /// Opens a new session, on `server` or by default on any server of the ensemble.
     func connect(to server: ServerID? = nil) async throws(ZooKeeperError) -> ZooKeeperClient {
         let servers = if let server { try quorum.connectString(of: server) } else { address }
-        let client = try await ZooKeeperClient.connect(to: servers, options: .init(sessionTimeout: .seconds(3)))
+        let client = try await ZooKeeperClient.connect(
+            to: servers, options: .init(sessionTimeout: .seconds(3), instruments: .silent))
         clients.withLock { $0.append(client) }
         return client
     }

@@ -38,7 +38,7 @@ package struct SessionWill: Sendable {
             let session = SessionID(rawValue: try reader.readInt64())
             ticket = SessionTicket(session: session, password: try reader.readBuffer() ?? [])
             let servers = try reader.readString() ?? ""
-            var options = ZooKeeperClient.Options()
+            var options = ZooKeeperClient.Options(instruments: .silent)
             options.sessionTimeout = .milliseconds(try reader.readInt64())
             options.connectTimeout = Self.connectLimit
             for _ in 0..<(try reader.readCount(minimumElementBytes: 8)) {

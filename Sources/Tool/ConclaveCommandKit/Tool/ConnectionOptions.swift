@@ -58,12 +58,16 @@ package enum ConnectionOptions {
             let secret = Array(text[text.index(after: colon)...].utf8)
             options.credentials.append(Credential(scheme: String(text[..<colon]), secret: secret))
         }
-        options.instruments = FailedRepairNotice(console: context.console)
+        options.instruments = notices(arguments, context)
         options.tls = tls(arguments, context)
         if let list = arguments.text(defaultACL) ?? context.environment["CONCLAVE_DEFAULT_ACL"] {
             options.defaultACL = try ACLText.parse(argument: list)
         }
         return options
+    }
+
+    static func notices(_ arguments: Arguments, _ context: ToolContext) -> ClientNotices {
+        ClientNotices(console: context.console, isTimeoutChosen: arguments.text(sessionTimeout) != nil)
     }
 
     /// Returns the TLS settings, or `nil` for plaintext. A variable that is set but empty still enables TLS and then

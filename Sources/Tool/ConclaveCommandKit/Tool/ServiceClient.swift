@@ -34,7 +34,11 @@ struct ServiceClient: ClientInstruments {
         if !arguments.has(Self.quiet) { context.console.errorLine("\(Tool.name): \(text.visible())") }
     }
 
+    func happened(_ event: ClientEvent) { ConnectionOptions.notices(arguments, context).happened(event) }
+
     func happened(_ event: RecipeEvent) {
+        // The commands report votes and outages in their own words.
+        guard event.recipe != "vote", event.recipe != "recipe" else { return }
         switch event.kind {
         case .waiting: say("stands by: another session is on duty")
         case .granted: say("is on duty")

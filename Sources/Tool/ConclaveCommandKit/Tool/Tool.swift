@@ -103,7 +103,7 @@ package struct Tool: Sendable {
         case let error as ZooKeeperError:
             var message = error.message
             if let path = error.path, !message.contains(path) { message += ": " + path }
-            if let cause = error.underlying { message += " (\(cause))" }
+            if let cause = error.underlying, error.code != .deadlineExceeded { message += " (\(cause))" }
             switch error.code {
             case .unreachable, .connectionLoss, .sessionExpired:
                 return ToolFailure(message, status: ExitCode.unreachable)

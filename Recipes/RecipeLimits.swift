@@ -141,6 +141,11 @@ package enum RecipeLimits {
         beyond: "The text is truncated.",
         reason: "The text is only informational, and error descriptions can be very long.")
 
+    package static let nesting = Limit(
+        "nesting of objects and lists in a JSON value", 128, .times,
+        beyond: "Missing fields get no defaults, and `update` may throw.",
+        reason: "Each level takes space on the stack.")
+
     // MARK: Caches, groups, ids
 
     package static let cachedNodes = Limit(
@@ -255,7 +260,7 @@ package enum RecipeLimits {
             "Locks and semaphores",
             [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, providedParents]
         ),
-        ("Configuration", [history, deletedRevisions, publications, backup, refusalReason]),
+        ("Configuration", [history, deletedRevisions, publications, backup, refusalReason, nesting]),
         (
             "Caches, groups, ids and barriers",
             [

@@ -36,7 +36,7 @@ struct CacheReader: Sendable {
             answer.result = .missing
             return answer
         } catch let error where error.code == .noAuth && !request.path.isSameNode(as: root) {
-            // A node that this client may not read is treated as missing.
+            client.report(error, of: "cache", at: root, "a node that this client may not read is left out")
             answer.result = .missing
             return answer
         } catch {

@@ -24,13 +24,13 @@ public struct CachedNode: Hashable, Sendable {
 
     /// Decodes the data as a typed value, and throws the decoding error if the data is invalid.
     public func value<Value: ConfigurationValue>(as type: Value.Type = Value.self) throws -> Value {
-        try Value(configurationBytes: bytes)
+        try ValueCoding.configuration.decode(bytes, in: path)
     }
 
     /// Decodes the data as a `Codable` value; see ``ConfigurationValue``.
     @_disfavoredOverload
     public func value<Value: Codable & Sendable>(as type: Value.Type = Value.self) throws -> Value {
-        try ValueCoding.codableConfiguration.value(bytes)
+        try ValueCoding.codableConfiguration.decode(bytes, in: path)
     }
 }
 

@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import Synchronization
@@ -18,8 +19,13 @@ final class ConfigurationBackup: Sendable {
         var bytes: [UInt8]
     }
 
+    private enum Job {
+        case write(Content)
+        case remove
+    }
+
     private struct State {
-        var waiting: Content?
+        var waiting: Job?
         var writer: Task<Void, Never>?
         var problem: String?
     }
@@ -29,9 +35,16 @@ final class ConfigurationBackup: Sendable {
     private static let magic = "conclave-configuration"
 
     private let file: String
+    private let path: String
+    private let sessions: any SessionSource
     private let state = Mutex(State())
 
-    init(file: String) { self.file = file }
+    /// Creates the backup of the value at `path`. Failures are reported to the instruments of `sessions`.
+    init(file: String, of path: String, _ sessions: any SessionSource) {
+        self.file = file
+        self.path = path
+        self.sessions = sessions
+    }
 
     var problem: String? { state.withLock { $0.problem } }
 
@@ -51,25 +64,30 @@ final class ConfigurationBackup: Sendable {
             if let content = Self.decode(bytes) { return content }
             throw DiskError(.notFound, path: file, message: "incomplete or corrupt backup")
         } catch {
-            state.withLock { $0.problem = "\(error.path): \(error.message)" }
+            fail(error, "the backup file is ignored")
             return nil
         }
     }
 
     /// Writes a revision in the background. It is skipped if a newer revision arrives before the write begins.
-    func save(_ content: Content) {
+    func save(_ content: Content) { start(.write(content)) }
+
+    /// Removes the file in the background, unless a revision arrives first.
+    func remove() { start(.remove) }
+
+    private func start(_ job: Job) {
         state.withLock { state in
-            state.waiting = content
+            state.waiting = job
             guard state.writer == nil else { return }
             state.writer = Task.detached { [self] in
-                while let next = next() { write(next) }
+                while let next = next() { perform(next) }
             }
         }
     }
 
     func waitUntilWritten() async { await state.withLock { $0.writer }?.value }
 
-    private func next() -> Content? {
+    private func next() -> Job? {
         state.withLock { state in
             defer { state.waiting = nil }
             if state.waiting == nil { state.writer = nil }
@@ -77,29 +95,42 @@ final class ConfigurationBackup: Sendable {
         }
     }
 
-    private func write(_ content: Content) {
-        let problem: String?
+    private func perform(_ job: Job) {
         do throws(DiskError) {
             var disk = FileDisk()
-            let new = file + ".new"
-            if try disk.exists(new) { try disk.remove(new) }
-            let open = try disk.create(new)
-            do throws(DiskError) {
-                try disk.write(open, Self.encode(content).span, at: 0)
-                try disk.synchronize(open)
-                disk.close(open)
-            } catch {
-                disk.close(open)
-                throw error
+            switch job {
+            case .write(let content): try write(content, to: &disk)
+            case .remove:
+                guard try disk.exists(file) else { return }
+                try disk.remove(file)
             }
-            try disk.rename(new, to: file)
             let slash = file.utf8.lastIndex(of: UInt8(ascii: "/"))
             try disk.synchronizeDirectory(slash.map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ".")
-            problem = nil
+            state.withLock { $0.problem = nil }
         } catch {
-            problem = "\(error.path): \(error.message)"
+            fail(error, "the backup file is out of date")
         }
+    }
+
+    private func write(_ content: Content, to disk: inout FileDisk) throws(DiskError) {
+        let new = file + ".new"
+        if try disk.exists(new) { try disk.remove(new) }
+        let open = try disk.create(new)
+        do throws(DiskError) {
+            try disk.write(open, Self.encode(content).span, at: 0)
+            try disk.synchronize(open)
+            disk.close(open)
+        } catch {
+            disk.close(open)
+            throw error
+        }
+        try disk.rename(new, to: file)
+    }
+
+    private func fail(_ error: DiskError, _ consequence: String) {
+        let problem = "\(error.path): \(error.message)"
         state.withLock { $0.problem = problem }
+        sessions.session.report(InvalidConfiguration(problem), of: "configuration", at: path, consequence)
     }
 
     // MARK: - File format
@@ -122,5 +153,14 @@ final class ConfigurationBackup: Sendable {
         else { return nil }
         return Content(
             version: version, zxid: Zxid(rawValue: zxid), writtenMilliseconds: milliseconds, bytes: bytes)
+    }
+}
+
+extension ConfigurationBackup.Content {
+    /// Describes a revision with the bytes that its node holds, which may have fields that the value lacks.
+    init<Value>(_ revision: ConfigurationRevision<Value>, bytes: [UInt8]) {
+        self.init(
+            version: revision.version, zxid: revision.zxid, writtenMilliseconds: revision.writtenMilliseconds,
+            bytes: bytes)
     }
 }

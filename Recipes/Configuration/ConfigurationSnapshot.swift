@@ -29,13 +29,13 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
     ///
     /// - Throws: the decoding error if the data is invalid.
     public func value<Value: ConfigurationValue>(of key: String, as type: Value.Type = Value.self) throws -> Value? {
-        try content[NodeName(key)].map(Value.init(configurationBytes:))
+        try content[NodeName(key)].map { try ValueCoding<Value>.configuration.decode($0, in: "the key \(key)") }
     }
 
     /// Decodes the value of a key as a `Codable` type; see ``ConfigurationValue``.
     @_disfavoredOverload
     public func value<Value: Codable & Sendable>(of key: String, as type: Value.Type = Value.self) throws -> Value? {
-        try content[NodeName(key)].map(ValueCoding<Value>.codableConfiguration.value)
+        try content[NodeName(key)].map { try ValueCoding<Value>.codableConfiguration.decode($0, in: "the key \(key)") }
     }
 }
 
@@ -53,14 +53,26 @@ public struct ConfigurationDraft: Sendable {
     }
 
     /// Sets one value.
+    ///
+    /// If the key holds a value of this type, JSON fields that the type does not know are kept, as in
+    /// ``SharedConfiguration/update(_:)``. To drop them, remove the key first.
     public mutating func set<Value: ConfigurationValue>(_ key: String, to value: Value) throws {
-        content[NodeName(key)] = try value.configurationBytes()
+        try set(key, to: value, coding: .configuration)
     }
 
     /// Sets a key to a `Codable` value; see ``ConfigurationValue``.
     @_disfavoredOverload
     public mutating func set<Value: Codable & Sendable>(_ key: String, to value: Value) throws {
-        content[NodeName(key)] = try ValueCoding.codableConfiguration.bytes(value)
+        try set(key, to: value, coding: .codableConfiguration)
+    }
+
+    private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
+        // Data that does not decode belongs to another type, which the caller is replacing.
+        if let stored = content[NodeName(key)], let old = try? coding.value(stored) {
+            content[NodeName(key)] = try coding.encode(value, replacing: old, storedAs: stored, in: "the key \(key)")
+        } else {
+            content[NodeName(key)] = try coding.bytes(value)
+        }
     }
 
     /// Removes a key.

@@ -34,7 +34,8 @@ extension SharedConfiguration {
     /// ```
     ///
     /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The error's
-    /// description is stored on the servers as the reason, so it should not contain secrets.
+    /// description is stored on the servers as the reason, so it should not contain secrets. A revision that fails
+    /// decoding or validation is refused without calling `apply`. Each refusal is also reported as a warning.
     ///
     /// If an `EnsembleClient` replaces its session, the call stores its last acknowledgement again.
     ///
@@ -70,12 +71,19 @@ extension SharedConfiguration {
         while let step = try await steps.step() {
             do {
                 try await grace.during(on: client) {
-                    if case .revision(let revision) = step {
+                    switch step {
+                    case .revision(let revision):
                         answer = try await self.answer(of: subscriber, to: revision, grace, apply)
+                    case .invalid(let stat, let error):
+                        answer = ConfigurationAcknowledgement(
+                            subscriber: subscriber, version: stat.version, zxid: stat.mzxid,
+                            refusal: error.descriptionForEvents)
+                    case .newSession: break
                     }
                     if let answer { try await grace.unlessCutOff(client) { try await store(answer) } }
                 }
             } catch {
+                // Any other error is the cancellation with which a shutdown ends the loop.
                 guard let error = error as? ZooKeeperError, !Task.isCancelled else { return }
                 throw error
             }
@@ -94,6 +102,7 @@ extension SharedConfiguration {
         } catch {
             if await grace.isStop(error, on: client) { throw CancellationError() }
             refusal = String(describing: error)
+            report(error, "version \(revision.version) is refused")
         }
         return ConfigurationAcknowledgement(
             subscriber: subscriber, version: revision.version, zxid: revision.zxid, refusal: refusal)
@@ -140,8 +149,14 @@ extension SharedConfiguration {
         let names = try await client.childrenIfPresent(of: appliedPath)
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: appliedPath) })
         return zip(names, nodes).compactMap { name, node in
-            node.flatMap { ConfigurationAcknowledgement(subscriber: name, bytes: $0.bytes) }
+            node.flatMap { acknowledgement(of: name, in: $0.bytes) }
         }
+    }
+
+    private func acknowledgement(of subscriber: String, in bytes: [UInt8]) -> ConfigurationAcknowledgement? {
+        if let answer = ConfigurationAcknowledgement(subscriber: subscriber, bytes: bytes) { return answer }
+        report(InvalidConfiguration("its data is not an acknowledgement"), "the subscriber \(subscriber) is ignored")
+        return nil
     }
 
     /// Waits until `count` subscribers have acknowledged a revision or a newer one.
@@ -170,9 +185,9 @@ extension SharedConfiguration {
         }
         let cache = ChildrenCache(sessions, at: appliedPath)
         @Sendable func answers() -> [ConfigurationAcknowledgement] {
-            cache.nodes.compactMap { node in
-                ConfigurationAcknowledgement(subscriber: String(node.name), bytes: node.bytes)
-            }.filter { $0.zxid >= revision.zxid }
+            cache.nodes.compactMap { acknowledgement(of: String($0.name), in: $0.bytes) }.filter {
+                $0.zxid >= revision.zxid
+            }
         }
         return try await deadline.limit {
             (expiry: Expiry) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] in

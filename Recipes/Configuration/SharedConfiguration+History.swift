@@ -3,7 +3,7 @@ import ConclaveCore
 import RecipeLayouts
 
 extension SharedConfiguration {
-    /// Returns the stored revisions, newest first, skipping any that fail decoding or validation.
+    /// Returns the stored revisions, newest first. Any that fail decoding or validation are skipped and reported.
     ///
     /// Only publishers that set ``ConfigurationOptions/historyLimit`` add to the history.
     ///
@@ -29,8 +29,13 @@ extension SharedConfiguration {
         for name in wanted {
             do {
                 let node = try await client.data(at: NodePath.text(of: name.text, below: parent))
-                // Skip an entry that fails decoding or validation.
-                guard let value = try? value(of: node.bytes) else { continue }
+                let value: Value
+                do {
+                    value = try self.value(of: node.bytes)
+                } catch {
+                    report(error, "version \(name.version) is left out of the history")
+                    continue
+                }
                 // The transaction that published the revision also created this entry, so `czxid` and `ctime` describe
                 // the revision.
                 revisions.append(
@@ -44,7 +49,7 @@ extension SharedConfiguration {
         return revisions
     }
 
-    /// Publishes a revision of the history once more, as a new revision.
+    /// Publishes a revision of the history once more, as a new revision with exactly the same bytes.
     ///
     /// - Parameters:
     ///   - version: the version of the revision to restore.
@@ -57,7 +62,7 @@ extension SharedConfiguration {
     ) async throws -> ConfigurationRevision<Value> {
         let entry = RevisionWrite.entry(version, of: path)
         let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.data(at: entry) }
-        return try await publish(try value(of: node.bytes), expecting: expectation)
+        return try await publish(try value(of: node.bytes), as: node.bytes, expecting: expectation)
     }
 
     // MARK: - Publishing

@@ -5,10 +5,10 @@ extension SharedConfiguration {
     /// A sequence that yields the current revision, if there is one, and then each newer revision. A subscriber that
     /// falls behind skips to the newest.
     ///
-    /// The sequence waits while the node does not exist. Data that is not a value of this type is skipped and counted
-    /// in ``ConfigurationRevision/invalid``, so one bad publication does not stop all subscribers. After a lost
-    /// connection, the sequence catches up. It ends when the iterating task is cancelled, and throws when the session
-    /// is over and no new session follows.
+    /// The sequence waits while the node does not exist. Data that is not a value of this type is skipped, reported as
+    /// a warning and counted in ``ConfigurationRevision/invalid``, so one bad publication does not stop all
+    /// subscribers. After a lost connection, the sequence catches up. It ends when the iterating task is cancelled, and
+    /// throws when the session is over and no new session follows.
     ///
     /// - Cost: one request for each revision delivered, which also sets the watch.
     public var updates: Updates { Updates(configuration: self) }
@@ -34,7 +34,7 @@ extension SharedConfiguration {
             private var skipped = 0
             private var invalid = 0
             private var recreated = false
-            /// The `Stat` of the last revision that was delivered.
+            /// The `Stat` of the last revision that was delivered, whether it was valid or not.
             private var delivered: Stat?
             private var hasNewSession = false
 
@@ -53,6 +53,8 @@ extension SharedConfiguration {
 
             enum Step {
                 case revision(ConfigurationRevision<Value>)
+                /// The node holds a new revision that fails decoding or validation.
+                case invalid(Stat, any Error)
                 /// A new session has replaced a lost one, whose ephemeral nodes are gone. The last delivered revision
                 /// still applies.
                 case newSession
@@ -68,9 +70,9 @@ extension SharedConfiguration {
                         let isNewSession = hasNewSession
                         hasNewSession = false
                         guard let node else { continue }
-                        if let revision = newRevision(node) { return .revision(revision) }
-                        // If the data is unchanged or invalid, the last delivered revision still applies, unless the
-                        // node was recreated or the ensemble restored.
+                        if let step = newRevision(node) { return step }
+                        // If the data is unchanged, the last delivered revision still applies, unless the node was
+                        // recreated or the ensemble restored.
                         if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
                             delivered.mzxid <= node.stat.mzxid
                         {
@@ -108,25 +110,30 @@ extension SharedConfiguration {
                 }
             }
 
-            /// Returns the node's data as a revision if it is new and valid, and updates the counts of skipped and
-            /// invalid revisions.
-            private mutating func newRevision(_ node: NodeData) -> ConfigurationRevision<Value>? {
+            /// Returns the node's data as a step if it is new, and updates the counts of skipped and invalid
+            /// revisions.
+            private mutating func newRevision(_ node: NodeData) -> Step? {
                 guard !configuration.isVacant(node) else { return nil }
                 guard case .new(let missed, let isNewNode) = tracker.observe(node.stat) else { return nil }
                 skipped += missed
                 if isNewNode { recreated = true }
-                guard let value = try? configuration.value(of: node.bytes) else {
-                    // Invalid data must not end the sequence, so it is only counted. `current()` reports the error.
+                let value: Value
+                do {
+                    value = try configuration.value(of: node.bytes)
+                } catch {
                     invalid += 1
-                    return nil
+                    guard !configuration.isPlaceholder(node) else { return nil }
+                    configuration.report(error, "version \(node.stat.version) is skipped")
+                    delivered = node.stat
+                    return .invalid(node.stat, error)
                 }
                 let revision = ConfigurationRevision(
                     value: value, version: node.stat.version, zxid: node.stat.mzxid,
                     writtenMilliseconds: node.stat.mtime, skipped: skipped, invalid: invalid, recreated: recreated)
                 (skipped, invalid, recreated) = (0, 0, false)
                 delivered = node.stat
-                configuration.learn(revision, from: following.client)
-                return revision
+                configuration.learn(revision, storedAs: node.bytes, from: following.client)
+                return .revision(revision)
             }
         }
     }

@@ -40,6 +40,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     let path: String
     let acl: [ACL]
     let options: ConfigurationOptions<Value>
+    private let coding: ValueCoding<Value>
     var client: ZooKeeperClient { sessions.session }
     /// The last known good revision and the session that saw it. The session is `nil` for a revision from the backup
     /// file.
@@ -53,22 +54,32 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - path: the node; it need not exist yet.
     ///   - options: history, backup file and validation.
     ///   - acl: the access control list of the nodes that publishing creates.
-    public init(
+    public convenience init(
         _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value> = .init(),
         acl: [ACL] = .clientDefault
+    ) {
+        self.init(client, at: path, options: options, acl: acl, coding: .configuration)
+    }
+
+    init(
+        _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value>, acl: [ACL],
+        coding: ValueCoding<Value>
     ) {
         sessions = client
         self.path = path
         self.acl = acl
         self.options = options
-        backup = options.backupFile.map(ConfigurationBackup.init)
-        known = Mutex(backup?.load().flatMap { saved in Self.revision(of: saved, options) }.map { ($0, nil) })
+        self.coding = coding
+        backup = options.backupFile.map { ConfigurationBackup(file: $0, of: path, client) }
+        known = Mutex(nil)
+        if let saved = backup.flatMap(revision(in:)) { known.withLock { $0 = (saved, nil) } }
     }
 
     /// The newest valid revision that this object has read or published, available even without a connection. Initially
     /// it is the revision in the backup file, if there is one.
     ///
-    /// It is kept when the node is deleted or holds invalid data.
+    /// It is kept when the node is deleted or holds invalid data. It follows other publishers only while a task
+    /// iterates over ``updates``, whereas a ``LiveConfiguration`` follows them by itself.
     public var lastKnownGood: ConfigurationRevision<Value>? { known.withLock { $0?.revision } }
 
     /// A human-readable reason why the last read or write of the backup file failed; `nil` if it succeeded.
@@ -98,16 +109,24 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Reads the current revision, like ``current()``. With `.latest`, the result reflects every revision that any
     /// client published before the call.
     public func current(consistency: ReadConsistency) async throws -> ConfigurationRevision<Value>? {
+        try await read(consistency)?.revision
+    }
+
+    private func read(
+        _ consistency: ReadConsistency
+    ) async throws -> (revision: ConfigurationRevision<Value>, bytes: [UInt8])? {
         let (node, client) = try await sessions.ask { client throws(ZooKeeperError) in
             (try await client.dataIfPresent(at: path, consistency: consistency), client)
         }
         guard let node, !isVacant(node) else { return nil }
         let revision = try self.revision(of: node.bytes, stat: node.stat)
-        learn(revision, from: client)
-        return revision
+        learn(revision, storedAs: node.bytes, from: client)
+        return (revision, node.bytes)
     }
 
     /// Writes a new revision and notifies every subscriber.
+    ///
+    /// The revision replaces the whole value, including fields that this type does not know. ``update(_:)`` keeps them.
     ///
     /// - Parameters:
     ///   - value: the new value.
@@ -121,16 +140,25 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         _ value: Value, expecting expectation: Expectation = .anything
     ) async throws -> ConfigurationRevision<Value> {
         try options.validation?(value)
-        let bytes = try value.configurationBytes()
+        return try await publish(value, as: coding.bytes(value), expecting: expectation)
+    }
+
+    /// Publishes the given bytes, which decode to a value that has been validated.
+    func publish(
+        _ value: Value, as bytes: [UInt8], expecting expectation: Expectation
+    ) async throws(ZooKeeperError) -> ConfigurationRevision<Value> {
         let client = client
         let stat = try await write(bytes, expecting: expectation, client)
         let revision = ConfigurationRevision(
             value: value, version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
-        learn(revision, from: client)
+        learn(revision, storedAs: bytes, from: client)
         return revision
     }
 
     /// Replaces the value with one derived from it. Retries whenever another client has written in between.
+    ///
+    /// Stored JSON fields that this type does not know are kept. If a list has changed so that the unknown fields of
+    /// its elements cannot be placed, the call throws ``InvalidConfiguration`` and writes nothing.
     ///
     /// - Parameter change: receives the current value, or `nil` if there is no node. It may run several times.
     /// - Throws: any error from `change`, ``current()`` or ``publish(_:expecting:)``. The call does not retry after a
@@ -141,10 +169,13 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         _ change: @Sendable (Value?) throws -> Value
     ) async throws -> ConfigurationRevision<Value> {
         while true {
-            let current = try await current()
+            let current = try await read(.sequential)
             do {
-                return try await publish(
-                    try change(current?.value), expecting: current.map { .version($0.version) } ?? .nothing)
+                let new = try change(current?.revision.value)
+                guard let (old, stored) = current else { return try await publish(new, expecting: .nothing) }
+                try options.validation?(new)
+                let bytes = try coding.encode(new, replacing: old.value, storedAs: stored, in: path)
+                return try await publish(new, as: bytes, expecting: .version(old.version))
             } catch let error as ZooKeeperError
                 where error.path == path
                 && (error.code == .badVersion || error.code == .nodeExists || error.code == .noNode && current != nil)
@@ -205,31 +236,40 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// of other nodes. A mere parent cannot be recognised if empty data is a valid `Value`.
     func isVacant(_ node: NodeData) -> Bool {
         if node.bytes == RecipeMarks.sequentialIDs { return node.stat.version <= 1 && node.stat.cversion != 0 }
-        // If decoding empty data throws, the type has no value that is encoded as empty data.
-        return node.stat.isOnlyParent && (try? value(of: []).configurationBytes()) != []
+        return node.stat.isOnlyParent && isPlaceholder(node)
     }
 
-    private func revision(of bytes: [UInt8], stat: Stat) throws -> ConfigurationRevision<Value> {
+    /// Returns whether the node was created empty and never written, as a parent is just before it gets its first child.
+    func isPlaceholder(_ node: NodeData) -> Bool {
+        // If decoding empty data throws, the type has no value that is encoded as empty data.
+        node.stat.version == 0 && node.bytes.isEmpty && (try? coding.bytes(value(of: []))) != []
+    }
+
+    /// Reports an error that is not thrown, and says what happens instead.
+    func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
+        client.report(error, of: "configuration", at: path, consequence())
+    }
+
+    func revision(of bytes: [UInt8], stat: Stat) throws -> ConfigurationRevision<Value> {
         ConfigurationRevision(
             value: try value(of: bytes), version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
     }
 
     /// Decodes and validates a value, and throws if either step fails.
     func value(of bytes: [UInt8]) throws -> Value {
-        let value = try Value(configurationBytes: bytes)
+        let value = try coding.decode(bytes, in: path)
         try options.validation?(value)
         return value
     }
 
-    private static func revision(
-        of saved: ConfigurationBackup.Content, _ options: ConfigurationOptions<Value>
-    ) -> ConfigurationRevision<Value>? {
+    /// Loads the revision in a backup file; returns `nil` if there is no valid one.
+    func revision(in backup: ConfigurationBackup) -> ConfigurationRevision<Value>? {
+        guard let saved = backup.load() else { return nil }
         let value: Value
         do {
-            value = try Value(configurationBytes: saved.bytes)
-            try options.validation?(value)
+            value = try self.value(of: saved.bytes)
         } catch {
-            // Ignore a backup, perhaps from an earlier version of the program, that no longer decodes or validates.
+            report(error, "version \(saved.version) in the backup file is ignored")
             return nil
         }
         return ConfigurationRevision(
@@ -242,7 +282,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Zxids are compared only within a session, because the ensemble may have been restored or rebuilt between
     /// sessions. Creating a session is a write, so a new session sees everything that earlier sessions saw, unless its
     /// server is read-only.
-    func learn(_ revision: ConfigurationRevision<Value>, from client: ZooKeeperClient) {
+    func learn(_ revision: ConfigurationRevision<Value>, storedAs bytes: [UInt8], from client: ZooKeeperClient) {
         let (session, state) = (client.sessionID, client.state)
         let isNew = known.withLock { known in
             if let known, let earlier = known.session {
@@ -252,11 +292,6 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
             known = (revision, session)
             return true
         }
-        // A value that was read or published should encode. If it does not, there is nothing to back up.
-        guard isNew, let backup, let bytes = try? revision.value.configurationBytes() else { return }
-        backup.save(
-            .init(
-                version: revision.version, zxid: revision.zxid, writtenMilliseconds: revision.writtenMilliseconds,
-                bytes: bytes))
+        if isNew { backup?.save(.init(revision, bytes: bytes)) }
     }
 }

@@ -6,8 +6,10 @@ package enum CounterForm: Hashable, Sendable {
     /// 8 bytes, as used by Conclave and by Curator's `DistributedAtomicLong`.
     case eight
 
-    /// Decodes a number and its width. Empty data is an 8-byte 0, and any other length than 4 or 8 gives `nil`.
-    package static func decode(_ bytes: [UInt8]) -> (number: Int64, form: CounterForm)? {
+    /// Decodes a number and its width. Empty data is an 8-byte 0, and any other length than 4 or 8 gives `nil`, unless
+    /// the extra byte is the mark of `DecimalText`.
+    package static func decode(_ stored: [UInt8]) -> (number: Int64, form: CounterForm)? {
+        let bytes = DecimalText.unmarked(stored)
         if bytes.count == 4 {
             return (Int64(Int32(bitPattern: bytes.reduce(0) { $0 << 8 | UInt32($1) })), .four)
         }
@@ -23,27 +25,45 @@ package enum CounterForm: Hashable, Sendable {
     }
 }
 
+extension ValueCoding<Int64> {
+    /// The coding of a counter, which passes through all numbers, including those whose bytes look like text.
+    static var counter: Self {
+        Self {
+            guard let (number, _) = CounterForm.decode($0) else { throw InvalidConfiguration("neither 8 bytes nor 4") }
+            return number
+        } bytes: {
+            CounterBlock.encode($0)
+        }
+    }
+}
+
 extension Int64: ConfigurationValue {
     /// Decodes 8 big-endian bytes, as Curator's `DistributedAtomicLong` writes them, or 4. Empty data means 0.
+    ///
+    /// Decimal text is refused. Use `Int` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
-        guard let (number, _) = CounterForm.decode(bytes) else { throw InvalidConfiguration("neither 8 bytes nor 4") }
-        self = number
+        try DecimalText.refuse(bytes, as: "Int64")
+        self = try ValueCoding.counter.value(bytes)
     }
 
-    /// Encodes the number as 8 big-endian bytes.
-    public func configurationBytes() throws -> [UInt8] { CounterBlock.encode(self) }
+    /// Encodes the number as 8 big-endian bytes, followed by a zero byte if they would look like decimal text.
+    public func configurationBytes() throws -> [UInt8] { DecimalText.marked(CounterBlock.encode(self)) }
 }
 
 extension Int32: ConfigurationValue {
     /// Decodes 4 big-endian bytes, as Curator's `SharedCount` and `DistributedAtomicInteger` write them. Empty data
     /// means 0.
+    ///
+    /// Decimal text is refused. Use `Int` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
+        try DecimalText.refuse(bytes, as: "Int32")
+        let bytes = DecimalText.unmarked(bytes)
         guard bytes.isEmpty || bytes.count == 4 else { throw InvalidConfiguration("not 4 bytes") }
         self = Int32(bitPattern: bytes.reduce(0) { $0 << 8 | UInt32($1) })
     }
 
-    /// Encodes the number as 4 big-endian bytes.
+    /// Encodes the number as 4 big-endian bytes, followed by a zero byte if they would look like decimal text.
     public func configurationBytes() throws -> [UInt8] {
-        (0..<4).map { UInt8(truncatingIfNeeded: self >> Int32(24 - 8 * $0)) }
+        DecimalText.marked((0..<4).map { UInt8(truncatingIfNeeded: self >> Int32(24 - 8 * $0)) })
     }
 }

@@ -46,7 +46,7 @@ public struct SharedCounter: Sendable {
         sessions = client
         self.path = path
         self.acl = acl
-        value = SharedConfiguration(client, at: path, acl: acl)
+        value = SharedConfiguration(client, at: path, options: .init(), acl: acl, coding: .counter)
     }
 
     /// Reads the counter; 0 if there is no node.

@@ -53,6 +53,12 @@ open class JSONEncoder: @unchecked Sendable {
 }
 
 open class JSONDecoder: @unchecked Sendable {
+    public enum DateDecodingStrategy: Sendable {
+        case deferredToDate
+        case custom(@Sendable (any Decoder) throws -> Date)
+    }
+
     public init() {}
+    open var dateDecodingStrategy = DateDecodingStrategy.deferredToDate
     open func decode<Value: Decodable>(_: Value.Type, from: Data) throws -> Value { fatalError() }
 }

@@ -10,13 +10,64 @@ import Foundation
 struct ValueCoding<Value>: Sendable {
     let value: @Sendable ([UInt8]) throws -> Value
     let bytes: @Sendable (Value) throws -> [UInt8]
+
+    /// Decodes a value. A `DecodingError` keeps its case and its keys, and its description also names `place`.
+    func decode(_ bytes: [UInt8], in place: @autoclosure () -> String) throws -> Value {
+        do {
+            return try value(bytes)
+        } catch let error as Swift.DecodingError {
+            throw error.naming(place())
+        }
+    }
+}
+
+extension Swift.DecodingError {
+    fileprivate func naming(_ place: String) -> Self {
+        func named(_ context: Context) -> Context {
+            Context(
+                codingPath: context.codingPath, debugDescription: "In \(place): \(context.debugDescription)",
+                underlyingError: context.underlyingError)
+        }
+        return switch self {
+        case .typeMismatch(let type, let context): .typeMismatch(type, named(context))
+        case .valueNotFound(let type, let context): .valueNotFound(type, named(context))
+        case .keyNotFound(let key, let context): .keyNotFound(key, named(context))
+        case .dataCorrupted(let context): .dataCorrupted(named(context))
+        @unknown default: self
+        }
+    }
+}
+
+/// Returns whether `JSONDecoder` accepts a document. It does not check the values that a type leaves unread.
+func isAcceptedByJSONDecoder(_ document: [UInt8]) -> Bool {
+    struct Anything: Decodable {
+        init(from decoder: any Decoder) {}
+    }
+    // The error is the answer.
+    return (try? JSONDecoder().decode(Anything.self, from: Data(document))) != nil
+}
+
+/// Decodes a date from seconds since 2001, which is how `Codable` writes it, or from ISO 8601 text.
+@Sendable private func decodeDate(from decoder: any Decoder) throws -> Date {
+    do {
+        return try Date(from: decoder)
+    } catch Swift.DecodingError.typeMismatch {
+        let container = try decoder.singleValueContainer()
+        guard let seconds = TimestampText.seconds(try container.decode(String.self)) else {
+            throw Swift.DecodingError.dataCorruptedError(
+                in: container, debugDescription: "Expected an ISO 8601 date such as 2027-03-01T09:30:00Z.")
+        }
+        return Date(timeIntervalSince1970: seconds)
+    }
 }
 
 extension ValueCoding where Value: Codable & Sendable {
     /// The JSON coding. Keys are sorted, so that equal values give equal bytes.
     static var json: Self {
         Self {
-            try JSONDecoder().decode(Value.self, from: Data($0))
+            let decoder = JSONDecoder()
+            decoder.dateDecodingStrategy = .custom(decodeDate)
+            return try decoder.decode(Value.self, from: Data($0))
         } bytes: {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

@@ -1,0 +1,168 @@
+/// Carries the JSON fields that a type does not know over to a changed value, by a three-way merge.
+///
+/// The three trees are the *stored* JSON, the *known* JSON that results from decoding and encoding it again, and the
+/// *new* JSON of the changed value. A field is unknown if the stored tree has it and the known tree does not. A field
+/// that the change removed, such as an entry of a dictionary, is in the known tree, and so it stays removed.
+enum UnknownFields {
+    /// Returns the new tree with the stored tree's unknown fields. Unchanged values keep their stored spelling.
+    ///
+    /// - Throws: if a list has changed so that the unknown fields of its elements cannot be placed.
+    static func merge(stored: JSONTree, known: JSONTree, new: JSONTree) throws(InvalidConfiguration) -> JSONTree {
+        switch (stored, known, new) {
+        case (.object(let stored), .object(let known), .object(var merged)):
+            for (key, value) in stored {
+                if let before = known[key] {
+                    if let after = merged[key] { merged[key] = try merge(stored: value, known: before, new: after) }
+                } else if merged[key] == nil {
+                    merged[key] = value
+                }
+            }
+            return .object(merged)
+        case _ where known == new: return stored
+        case (.array(let all), .array(let before), .array(let after)) where exist(in: stored, known: known):
+            return .array(try merge(stored: all, known: before, new: after))
+        default: return new
+        }
+    }
+
+    /// Returns whether the stored tree has a field, other than a `null`, that the known tree lacks.
+    static func exist(in stored: JSONTree, known: JSONTree) -> Bool {
+        !stored.fieldPaths.isSubset(of: known.fieldPaths)
+    }
+
+    /// Merges a list. An element is recognised if it is unchanged, or else by its string fields, such as a name.
+    private static func merge(
+        stored: [JSONTree], known: [JSONTree], new: [JSONTree]
+    ) throws(InvalidConfiguration) -> [JSONTree] {
+        let refusal = InvalidConfiguration(
+            "the elements of a stored list have fields that this type does not know, and after the change it is "
+                + "unclear to which elements they belong; change the list with a version that knows all its fields")
+        guard let stored = arrange(stored, like: known) else { throw refusal }
+        var merged = new
+        var (before, after) = (Set(known.indices), Set(new.indices))
+        for isExact in [true, false] {
+            let sources = Dictionary(grouping: before.sorted()) { isExact ? known[$0] : known[$0].label }
+            for (key, targets) in Dictionary(grouping: after.sorted(), by: { isExact ? new[$0] : new[$0].label }) {
+                guard let origins = sources[key] else { continue }
+                let areAlike = origins.allSatisfy { stored[$0] == stored[origins[0]] }
+                guard isExact ? areAlike || origins.count <= targets.count : origins.count == 1 && targets.count == 1
+                else { throw refusal }
+                for (origin, target) in zip(origins, targets) {
+                    merged[target] = try merge(stored: stored[origin], known: known[origin], new: new[target])
+                    before.remove(origin)
+                    after.remove(target)
+                }
+            }
+        }
+        // If elements have both gone and come, a new element may be an edited one, which would lose its fields.
+        guard after.isEmpty || !before.contains(where: { exist(in: stored[$0], known: known[$0]) }) else {
+            throw refusal
+        }
+        return merged
+    }
+
+    /// Returns the stored elements in the order of the known elements, which differs if the type is a `Set`. Returns
+    /// `nil` if they cannot be paired.
+    private static func arrange(_ stored: [JSONTree], like known: [JSONTree]) -> [JSONTree]? {
+        guard stored.count == known.count else { return nil }
+        if zip(stored, known).allSatisfy({ $0.agrees(with: $1) }) { return stored }
+        let names = Set(known.flatMap(\.label.fieldPaths).compactMap(\.first))
+        let candidates = Dictionary(grouping: stored) { $0.label(among: names) }
+        let arranged = known.compactMap { candidates[$0.label].flatMap { $0.count == 1 ? $0.first : nil } }
+        return arranged.count == known.count && Set(arranged).count == known.count ? arranged : nil
+    }
+}
+
+extension JSONTree {
+    /// The same tree with every list sorted, for comparisons that must ignore the arbitrary order of a `Set`.
+    var unordered: JSONTree {
+        switch self {
+        case .literal, .string: return self
+        case .object(let members): return .object(members.mapValues(\.unordered))
+        case .array(let elements):
+            let sorted = elements.map(\.unordered.bytes).sorted { $0.lexicographicallyPrecedes($1) }
+            return .array(sorted.map(JSONTree.literal))
+        }
+    }
+
+    /// The keys that lead to each field other than a `null`. Positions in lists are left out.
+    fileprivate var fieldPaths: Set<[[UInt8]]> {
+        var paths: Set<[[UInt8]]> = []
+        func visit(_ tree: JSONTree, at path: [[UInt8]]) {
+            switch tree {
+            case .literal, .string: break
+            case .array(let elements): for element in elements { visit(element, at: path) }
+            case .object(let members):
+                for (key, value) in members where value != .null {
+                    paths.insert(path + [key])
+                    visit(value, at: path + [key])
+                }
+            }
+        }
+        visit(self, at: [])
+        return paths
+    }
+
+    /// The string fields of an object, which identify it in a list.
+    fileprivate var label: JSONTree { label(among: nil) }
+
+    fileprivate func label(among names: Set<[UInt8]>?) -> JSONTree {
+        guard case .object(let members) = self else { return .null }
+        return .object(
+            members.filter { key, value in
+                guard case .string = value else { return false }
+                return names?.contains(key) ?? true
+            })
+    }
+
+    /// Returns whether a known tree can have come from this stored tree. Values of different kinds can agree, because a
+    /// date may be stored as a string and encoded as a number.
+    fileprivate func agrees(with known: JSONTree) -> Bool {
+        switch (self, known) {
+        case (.object(let stored), .object(let known)):
+            return known.allSatisfy { stored[$0.key]?.agrees(with: $0.value) ?? true }
+        case (.string(let stored), .string(let known)):
+            // A UUID is encoded in capitals, however it was stored.
+            return stored.elementsEqual(known) { $0 | 0x20 == $1 | 0x20 }
+        case (.literal(let stored), .literal(let known)):
+            let number = Double(String(decoding: stored, as: UTF8.self))
+            return stored == known || number != nil && number == Double(String(decoding: known, as: UTF8.self))
+        default: return true
+        }
+    }
+}
+
+extension ValueCoding {
+    /// Encodes a value that was derived from a stored value, and keeps the stored JSON fields that the type does not
+    /// know. Encodings other than JSON are unaffected.
+    ///
+    /// - Parameters:
+    ///   - old: the value that `stored` decodes to.
+    ///   - place: the node or key, which a refusal names.
+    /// - Throws: `InvalidConfiguration` if a field would be lost, or the error of the encoding.
+    func encode(_ new: Value, replacing old: Value, storedAs stored: [UInt8], in place: String) throws -> [UInt8] {
+        func refusal(_ reason: String) -> InvalidConfiguration { .init("\(place) is not updated: \(reason)") }
+        let (knownBytes, newBytes) = (try bytes(old), try bytes(new))
+        guard knownBytes != stored, let known = JSONTree(knownBytes), let changed = JSONTree(newBytes) else {
+            return newBytes
+        }
+        guard let original = JSONTree(stored) else {
+            // A type with its own conversions may read an older format that is not JSON.
+            guard isAcceptedByJSONDecoder(stored) else { return newBytes }
+            throw refusal("the stored JSON is malformed or nested too deeply, so its unknown fields cannot be kept")
+        }
+        let merged: JSONTree
+        do {
+            merged = try UnknownFields.merge(stored: original, known: known, new: changed)
+        } catch {
+            throw refusal(error.description)
+        }
+        if merged == changed { return newBytes }
+        // A type can read a field that it never writes, such as a former name. Keeping that field could undo the change.
+        let result = merged.bytes
+        if JSONTree(try bytes(value(result)))?.unordered == changed.unordered { return result }
+        guard UnknownFields.exist(in: original, known: known) else { return newBytes }
+        throw refusal(
+            "the stored value has fields that this type does not write, and keeping them would alter the new value")
+    }
+}

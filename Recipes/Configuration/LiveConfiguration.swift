@@ -1,0 +1,98 @@
+public import ConclaveClient
+public import ConclaveCore
+import Synchronization
+
+/// A setting that follows its node by itself, and that a request handler reads without waiting.
+///
+/// ```swift
+/// let limits = LiveConfiguration(ensemble, at: "/config/limits", default: Limits(rate: 100))
+/// try await limits.ready(timeout: .seconds(2))
+/// print(limits.value.rate)
+/// ```
+///
+/// - **Default**: ``value`` is the default until something is published, and again after the node is deleted. A field
+///   that the stored JSON lacks takes its value from the default, also in nested structs. Lists, the keys of
+///   dictionaries and the cases of enums are taken as they are stored.
+/// - **Invalid data**: a revision that fails decoding or validation is reported as a warning, and ``value`` stays.
+/// - **Guarantee**: the value may be slightly old, but never goes back to an older revision. A change arrives within
+///   one round trip of the server's notification. Revisions in between may be skipped.
+/// - **Session loss**: ``value`` stays. With an `EnsembleClient`, the setting catches up on the next session.
+/// - **Closing**: the setting stops following on ``close()``, or when its last reference is released.
+/// - **Cost**: the same as a ``NodeCache``. Reading takes a lock and sends no request.
+public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
+    /// A handle for the same node, with which to publish, roll back or subscribe.
+    ///
+    /// It completes stored values from the default, and uses the same validation and history. It has no backup file.
+    public let shared: SharedConfiguration<Value>
+
+    private let follower: LiveFollower<Value>
+    private let task: Task<Void, Never>
+
+    /// Loads the backup file if there is one, and starts following a node.
+    ///
+    /// - Parameters:
+    ///   - client: the session that reads and publishes.
+    ///   - path: the node; it need not exist.
+    ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
+    ///   - options: history, backup file and validation. The backup file is removed when the node is deleted.
+    ///   - acl: the access control list of the nodes that publishing creates.
+    public init(
+        _ client: any SessionSource, at path: String, default fallback: Value,
+        options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
+    ) {
+        var coding = ValueCoding<Value>.configuration
+        do {
+            coding = try .configuration(default: fallback)
+        } catch {
+            client.session.report(
+                error, of: "configuration", at: path, "the default cannot be encoded, so it supplies no missing fields")
+        }
+        shared = SharedConfiguration(
+            client, at: path, options: .init(historyLimit: options.historyLimit, validation: options.validation),
+            acl: acl, coding: coding)
+        let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
+        self.follower = follower
+        task = Task.detached(executorPreference: client.runtime.executor) { await follower.run() }
+    }
+
+    deinit { task.cancel() }
+
+    /// The newest valid value, or the default.
+    public var value: Value { follower.value.withLock { $0 } }
+
+    /// The revision that ``value`` comes from, or `nil` while it is the default.
+    ///
+    /// ``ConfigurationRevision/isFromBackup`` tells a revision in the backup file from one that a server has sent.
+    public var revision: ConfigurationRevision<Value>? { follower.revision.withLock { $0 } }
+
+    /// How up to date ``value`` is.
+    public var status: CacheStatus { follower.progress.status }
+
+    /// Waits until the node has been read for the first time, even if it is missing or invalid.
+    ///
+    /// If the call throws, ``value`` is still usable. After a timeout or a cancellation, the setting keeps following.
+    ///
+    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that keeps the setting from following, such as `noAuth`.
+    public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
+        try await follower.progress.waitUntilFilled(timeout: timeout)
+    }
+
+    /// Changes the stored value, or the default if nothing is stored, and publishes the result. Fields that this type
+    /// does not know are kept; see ``SharedConfiguration/update(_:)``.
+    ///
+    /// ``value`` changes when the server's notification arrives, which may be just after this call has returned.
+    @discardableResult
+    public func update(_ change: @Sendable (inout Value) throws -> Void) async throws -> ConfigurationRevision<Value> {
+        try await shared.update { [fallback = follower.fallback] stored in
+            var value = stored ?? fallback
+            try change(&value)
+            return value
+        }
+    }
+
+    /// Stops following, and waits until the backup file is written. ``value`` stays readable.
+    public func close() async {
+        task.cancel()
+        await task.value
+    }
+}

@@ -1,0 +1,155 @@
+import ConclaveCore
+import Foundation
+import Testing
+
+@testable import Recipes
+
+@Suite("The parsers of JSON, dates and decimal text")
+struct JSONTreeTests {
+    private static func rewritten(_ text: String) -> String? {
+        JSONTree(Array(text.utf8)).map { String(decoding: $0.bytes, as: UTF8.self) }
+    }
+
+    private static func tree(depth: Int, _ random: inout SeededRandom) -> JSONTree {
+        func text() -> [UInt8] {
+            let pieces = ["a", "\"", "\\", "/", "\n", "\u{1}", "\u{1F}", "é", "e\u{301}", "😀", " "]
+            return (0..<random.next() % 4).flatMap { _ in pieces[Int(random.next() % 11)].utf8 }
+        }
+        switch random.next() % (depth == 0 ? 2 : 4) {
+        case 0:
+            let literals = ["null", "true", "false", "0", "-12", "1.50", "2E+3", "18446744073709551615"]
+            return .literal(Array(literals[Int(random.next() % 8)].utf8))
+        case 1: return .string(text())
+        case 2: return .array((0..<random.next() % 4).map { _ in tree(depth: depth - 1, &random) })
+        default:
+            var members: JSONTree.Members = [:]
+            for _ in 0..<random.next() % 4 { members[text()] = tree(depth: depth - 1, &random) }
+            return .object(members)
+        }
+    }
+
+    private static func damage(_ bytes: [UInt8], with alphabet: String, _ random: inout SeededRandom) -> [UInt8] {
+        var bytes = bytes
+        let index = Int.random(in: bytes.indices, using: &random)
+        let byte = (Array(alphabet.utf8) + [0, 0xFF]).randomElement(using: &random) ?? 0
+        switch random.next() % 4 {
+        case 0: bytes[index] = byte
+        case 1: bytes.insert(byte, at: index)
+        case 2: bytes.remove(at: index)
+        default: bytes.removeSubrange(index...)
+        }
+        return bytes
+    }
+
+    @Test("Numbers keep their digits, escapes are resolved, and the first of two equal keys wins")
+    func spelling() {
+        #expect(
+            Self.rewritten(#" {"b": [123456789012345678901234567890, 0.10,], "\u0061": "\ud83d\ude00\/", "b": 1,} "#)
+                == #"{"a":"😀/","b":[123456789012345678901234567890,0.10]}"#)
+    }
+
+    @Test(
+        "Malformed JSON is rejected",
+        arguments: [
+            "", "{", "[,]", "{a:1}", "01", "1.", "-", "1e", "tru", "[1 2]", "{} x", #""\x""#, #""\ud83d""#, "\"\n\"",
+        ])
+    func malformed(text: String) { #expect(Self.rewritten(text) == nil) }
+
+    @Test(
+        "A byte order mark and UTF-16 are read", arguments: [String.Encoding.utf8, .utf16BigEndian, .utf16LittleEndian])
+    func encodings(encoding: String.Encoding) throws {
+        for mark in ["", "\u{FEFF}"] {
+            let data = try #require((mark + #"{"é":1}"#).data(using: encoding))
+            #expect(JSONTree(Array(data))?.bytes == Array(#"{"é":1}"#.utf8))
+        }
+    }
+
+    @Test("Nesting is accepted up to its limit and rejected beyond it")
+    func nesting() {
+        func nested(_ depth: Int) -> String {
+            String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
+        }
+        #expect(Self.rewritten(nested(RecipeLimits.nesting.value)) != nil)
+        #expect(Self.rewritten(nested(RecipeLimits.nesting.value + 1)) == nil)
+        #expect(Self.rewritten(nested(100_000)) == nil)
+    }
+
+    @Test("Random trees survive a round trip, and whatever damaged text is accepted is JSON for Foundation too")
+    func fuzzedTrees() {
+        var random = SeededRandom(seed: 64)
+        for _ in 0..<3_000 {
+            let tree = Self.tree(depth: 3, &random)
+            #expect(JSONTree(tree.bytes) == tree)
+            #expect(isAcceptedByJSONDecoder(tree.bytes))
+            let damaged = Self.damage(tree.bytes, with: #"{}[]",:\u0d8e-. "#, &random)
+            guard let parsed = JSONTree(damaged) else { continue }
+            #expect(JSONTree(parsed.bytes) == parsed)
+            #expect(damaged.contains(0) || isAcceptedByJSONDecoder(damaged), "\(damaged)")
+        }
+    }
+
+    @Test("Merging random trees never traps, and an unchanged value stays as it was stored")
+    func fuzzedMerges() throws {
+        var random = SeededRandom(seed: 65)
+        for _ in 0..<2_000 {
+            let (stored, other) = (Self.tree(depth: 3, &random), Self.tree(depth: 3, &random))
+            #expect(try UnknownFields.merge(stored: stored, known: stored, new: stored) == stored)
+            #expect(try UnknownFields.merge(stored: stored, known: stored, new: other) == other)
+            // A refusal is a valid result for unrelated trees.
+            _ = try? UnknownFields.merge(stored: stored, known: other, new: Self.tree(depth: 3, &random))
+        }
+    }
+
+    @Test("Random dates are read as Foundation wrote them, and damaged ones never trap")
+    func fuzzedDates() {
+        var random = SeededRandom(seed: 66)
+        for _ in 0..<3_000 {
+            let seconds = Double(Int.random(in: -10_000_000_000...200_000_000_000, using: &random))
+            let text = Date(timeIntervalSince1970: seconds).formatted(.iso8601)
+            #expect(TimestampText.seconds(text) == seconds, "\(text)")
+            let damaged = Self.damage(Array(text.utf8), with: "0139-+:.TZ ", &random)
+            _ = TimestampText.seconds(String(decoding: damaged, as: UTF8.self))
+        }
+    }
+
+    @Test("A date may have an offset, a fraction or no time, but must exist and name its zone")
+    func dates() {
+        #expect(TimestampText.seconds("1970-01-02") == 86_400)
+        #expect(TimestampText.seconds("1970-01-01T01:00:00.25+01:00") == 0.25)
+        #expect(TimestampText.seconds("1970-01-01 00:00-0130") == 5_400)
+        #expect(TimestampText.seconds("1970-01-01T02:00+02") == 0)
+        for text in ["2027-02-29", "2027-13-01", "2027-03-01T09:30:00", "2027-03-01T24:00Z", "2027-03-01T09:30Zx", ""] {
+            #expect(TimestampText.seconds(text) == nil, "\(text)")
+        }
+    }
+
+    @Test(
+        "Decimal text of any length is refused as a binary integer",
+        arguments: ["7", "100", "1000", "-100", "100\n", " 10 ", "1.50", "1e10", "10485760", "100,000\n", "123456789"])
+    func decimalText(text: String) {
+        let bytes = Array(text.utf8)
+        let node = CachedNode(path: "/n", bytes: bytes, stat: .fresh)
+        let error = #expect(throws: InvalidConfiguration.self) { try Int32(configurationBytes: bytes) }
+        #expect(error?.description.contains("decimal text") == true)
+        #expect(throws: InvalidConfiguration.self) { try Int64(configurationBytes: bytes) }
+        #expect(throws: InvalidConfiguration.self) { try Coded<Int64>(configurationBytes: bytes) }
+        #expect(throws: InvalidConfiguration.self) { try node.value(as: Int32.self) }
+    }
+
+    @Test("Every integer reads back and begins with its big-endian bytes, even if those look like text")
+    func fuzzedIntegers() throws {
+        var random = SeededRandom(seed: 67)
+        let alphabet = Array("0123456789-+.e \n".utf8) + [0, 0xFF]
+        for _ in 0..<3_000 {
+            let bytes = (0..<8).map { _ in alphabet.randomElement(using: &random) ?? 0 }
+            let wide = Int64(bitPattern: bytes.reduce(0) { $0 << 8 | UInt64($1) })
+            let narrow = Int32(truncatingIfNeeded: wide)
+            let (long, short) = (try wide.configurationBytes(), try narrow.configurationBytes())
+            #expect(long.starts(with: bytes) && short.starts(with: bytes.suffix(4)))
+            #expect(try Int64(configurationBytes: long) == wide && Int32(configurationBytes: short) == narrow)
+            #expect(try Int64(configurationBytes: short) == Int64(narrow))
+            #expect(CounterForm.decode(bytes)?.number == wide && CounterForm.decode(long)?.number == wide)
+        }
+        #expect(try Int32(1_000).configurationBytes() == [0, 0, 3, 0xE8])
+    }
+}

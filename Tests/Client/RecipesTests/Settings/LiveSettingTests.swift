@@ -1,0 +1,219 @@
+import ConclaveClient
+import ConclaveCore
+import Foundation
+import TestFixtures
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+@Suite("Live settings and rolling deploys", .onServer, .live)
+struct LiveSettingTests {
+    struct Old: Codable, ConfigurationValue, Equatable { var rate = 1 }
+    struct New: Codable, ConfigurationValue, Equatable {
+        var rate = 1
+        var burst = 10
+    }
+
+    private struct Scene {
+        let live: Live
+        let client: ZooKeeperClient
+        let recorder: ClientRecorder
+        /// The name of a backup file that does not exist yet.
+        let file: String
+
+        var path: String { live.path + "/limits" }
+        var warnings: [RecipeEvent] { recorder.recipes.values.filter { $0.kind == .failed } }
+
+        func write(_ text: String) async throws {
+            try await SharedConfiguration<String>(client, at: path).publish(text)
+        }
+        func stored() async throws -> String { String(decoding: try await client.data(at: path).bytes, as: UTF8.self) }
+        func warned(_ count: Int) async { await recorder.recipes.until { $0.count { $0.kind == .failed } >= count } }
+
+        /// Sends requests until a condition holds, which gives notifications time to arrive.
+        func until(_ isDone: () -> Bool) async throws { while !isDone() { _ = try await client.exists("/") } }
+    }
+
+    private static func run(_ body: @Sendable (Scene) async throws -> Void) async throws {
+        let folder = FileManager.default.temporaryDirectory.appending(path: "setting-\(UUID())")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let client = try await live.connect(options: recorder.options)
+            try await body(Scene(live: live, client: client, recorder: recorder, file: folder.path + "/backup"))
+        }
+    }
+
+    @Test("A live setting has the default, follows publications and returns to the default, without a warning")
+    func follows() async throws {
+        try await Self.run { scene in
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: New())
+            try await setting.ready()
+            #expect(setting.value == New() && setting.revision == nil && setting.status == .current)
+            try await scene.client.ensurePath(scene.path)
+            try await scene.write(#"{"rate":5}"#)
+            try await scene.until { setting.value == New(rate: 5) }
+            #expect(setting.revision?.isFromBackup == false)
+            try await scene.client.deleteSubtree(scene.path)
+            try await scene.until { setting.revision == nil }
+            #expect(setting.value == New())
+            await setting.close()
+            #expect(setting.status == .ended(nil) && scene.warnings.isEmpty)
+        }
+    }
+
+    @Test("Reading a live setting sends no request")
+    func noRequest() async throws {
+        try await Self.run { scene in
+            try await scene.write(#"{"rate":5}"#)
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: New())
+            try await setting.ready()
+            let calls = scene.recorder.begun.values.count
+            for _ in 0..<1_000 { #expect(setting.value.rate == 5) }
+            _ = try await scene.client.exists("/")
+            #expect(scene.recorder.begun.values.count == calls + 1)
+        }
+    }
+
+    @Test("A live setting keeps its value and warns when a revision is undecodable or invalid")
+    func badValues() async throws {
+        try await Self.run { scene in
+            try await scene.write(#"{"rate":5}"#)
+            let setting = LiveConfiguration(
+                scene.client, at: scene.path, default: New(),
+                options: .init(validation: { if $0.rate < 0 { throw InvalidConfiguration("negative rate") } }))
+            try await setting.ready()
+            for (index, text) in [#"{"rate":"fast"}"#, #"{"rate":-1}"#].enumerated() {
+                try await scene.write(text)
+                await scene.warned(index + 1)
+                #expect(setting.value.rate == 5 && setting.revision?.version == 0)
+            }
+            #expect(scene.warnings.map(\.path) == [scene.path, scene.path])
+            #expect(scene.warnings.last?.reason?.contains("negative rate") == true)
+        }
+    }
+
+    @Test("A live setting starts from the stored bytes in its backup file, which a deletion removes")
+    func backup() async throws {
+        try await Self.run { scene in
+            try await scene.write(#"{"burst":50,"rate":5}"#)
+            let old = LiveConfiguration(
+                scene.client, at: scene.path, default: Old(), options: .init(backupFile: scene.file))
+            try await old.ready()
+            await old.close()
+
+            let closed = try await scene.live.connect()
+            await closed.close()
+            let offline = LiveConfiguration(
+                closed, at: scene.path, default: New(), options: .init(backupFile: scene.file))
+            await #expect(throws: ZooKeeperError.self) { try await offline.ready() }
+            #expect(offline.value == New(rate: 5, burst: 50) && offline.revision?.isFromBackup == true)
+
+            try await scene.client.deleteSubtree(scene.path)
+            let restarted = LiveConfiguration(
+                scene.client, at: scene.path, default: New(), options: .init(backupFile: scene.file))
+            try await restarted.ready()
+            await restarted.close()
+            #expect(restarted.value == New() && !FileManager.default.fileExists(atPath: scene.file))
+        }
+    }
+
+    @Test("A live setting catches up on the next session, and stops when it is released")
+    func sessions() async throws {
+        try await Self.run { scene in
+            let ensemble = try EnsembleClient(connectingTo: LiveServer.servers)
+            var setting: LiveConfiguration? = LiveConfiguration(ensemble, at: scene.path, default: New())
+            try await setting?.ready()
+            let session = ensemble.session
+            try await Live.expire(session)
+            await Live.poke(session)
+            try await scene.write(#"{"rate":7}"#)
+            try await scene.until { setting?.value.rate == 7 }
+            weak var handle: SharedConfiguration<New>?
+            handle = setting?.shared
+            setting = nil
+            try await scene.until { handle == nil }
+            await ensemble.close()
+        }
+    }
+
+    @Test("A live setting at an invalid path warns, and its ready call throws")
+    func invalidPath() async throws {
+        try await Self.run { scene in
+            let setting = LiveConfiguration(scene.client, at: "limits", default: New())
+            let error = await #expect(throws: ZooKeeperError.self) { try await setting.ready() }
+            #expect(error?.code == .badArguments && scene.warnings.map(\.path) == ["limits"])
+        }
+    }
+
+    @Test("Updates and rollbacks by an older and a newer version lose no field")
+    func rollingDeploy() async throws {
+        try await Self.run { scene in
+            let old = SharedConfiguration<Old>(
+                scene.client, at: scene.path, options: .init(historyLimit: 5, backupFile: scene.file))
+            let new = LiveConfiguration(scene.client, at: scene.path, default: New(), options: .init(historyLimit: 5))
+            try await old.publish(Old(rate: 2))
+            let first = try await new.update { $0.burst += 40 }
+            try await old.update { Old(rate: ($0?.rate ?? 0) + 1) }
+            try await SharedValue<Old>(scene.client, at: scene.path).update { Old(rate: ($0?.rate ?? 0) + 1) }
+            #expect(try await scene.stored() == #"{"burst":50,"rate":4}"#)
+            try await old.rollBack(to: first.version)
+            #expect(try await scene.stored() == #"{"burst":50,"rate":2}"#)
+            await old.waitUntilBackedUp()
+            let restarted = SharedConfiguration<New>(
+                scene.client, at: scene.path, options: .init(backupFile: scene.file))
+            #expect(restarted.lastKnownGood?.value == New(rate: 2, burst: 50))
+        }
+    }
+
+    @Test("A subscriber refuses and reports a revision that it cannot decode, and the history reports it too")
+    func refusal() async throws {
+        try await Self.run { scene in
+            let subscriber = SharedConfiguration<New>(scene.client, at: scene.path)
+            let publisher = SharedConfiguration<Old>(
+                try await scene.live.connect(), at: scene.path, options: .init(historyLimit: 5))
+            let revision = try await publisher.publish(Old())
+            let task = Task { try await subscriber.follow(as: "canary") { _ in Issue.record("the value was applied") } }
+            let answers = try await publisher.answers(to: revision, from: 1)
+            task.cancel()
+            try await task.value
+            #expect(answers.first?.refusal?.contains("burst") == true)
+            #expect(scene.warnings.count == 1)
+            #expect(try await subscriber.history().isEmpty && scene.warnings.count == 2)
+        }
+    }
+
+    @Test("A backup file that cannot be read, decoded or written is reported")
+    func backupFailures() async throws {
+        try await Self.run { scene in
+            let old = SharedConfiguration<Old>(scene.client, at: scene.path, options: .init(backupFile: scene.file))
+            try await old.publish(Old())
+            await old.waitUntilBackedUp()
+            _ = SharedConfiguration<New>(scene.client, at: scene.path, options: .init(backupFile: scene.file))
+            #expect(scene.warnings.count == 1)
+            try Data("damaged".utf8).write(to: URL(filePath: scene.file))
+            _ = SharedConfiguration<Old>(scene.client, at: scene.path, options: .init(backupFile: scene.file))
+            #expect(scene.warnings.count == 2)
+            let nowhere = SharedConfiguration<Old>(
+                scene.client, at: scene.path, options: .init(backupFile: scene.file + ".missing/backup"))
+            try await nowhere.publish(Old())
+            await nowhere.waitUntilBackedUp()
+            #expect(scene.warnings.count == 3)
+        }
+    }
+
+    @Test("A counter accepts a number whose bytes look like decimal text")
+    func counter() async throws {
+        try await Self.run { scene in
+            let (counter, number) = (SharedCounter(scene.client, at: scene.path), Int64(0x3130_3438_3537_3630))
+            try await counter.set(number)
+            #expect(try await scene.stored() == "10485760")
+            var updates = counter.updates.makeAsyncIterator()
+            #expect(try await updates.next()?.value == number)
+            try await SharedValue<Int64>(scene.client, at: scene.path).set(number)
+            #expect(try await counter.add(1).after == number + 1)
+        }
+    }
+}

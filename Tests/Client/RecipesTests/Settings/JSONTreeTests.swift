@@ -31,7 +31,8 @@ struct JSONTreeTests {
     private static func damage(_ bytes: [UInt8], with alphabet: String, _ random: inout SeededRandom) -> [UInt8] {
         var bytes = bytes
         let index = Int.random(in: bytes.indices, using: &random)
-        let byte = (Array(alphabet.utf8) + [0, 0xFF]).randomElement(using: &random) ?? 0
+        let choices: [UInt8] = Array(alphabet.utf8) + [0, 0xFF]
+        let byte = choices[Int.random(in: choices.indices, using: &random)]
         switch random.next() % 4 {
         case 0: bytes[index] = byte
         case 1: bytes.insert(byte, at: index)
@@ -139,9 +140,9 @@ struct JSONTreeTests {
     @Test("Every integer reads back and begins with its big-endian bytes, even if those look like text")
     func fuzzedIntegers() throws {
         var random = SeededRandom(seed: 67)
-        let alphabet = Array("0123456789-+.e \n".utf8) + [0, 0xFF]
+        let alphabet: [UInt8] = Array("0123456789-+.e \n".utf8) + [0, 0xFF]
         for _ in 0..<3_000 {
-            let bytes = (0..<8).map { _ in alphabet.randomElement(using: &random) ?? 0 }
+            let bytes: [UInt8] = (0..<8).map { _ in alphabet.randomElement(using: &random) ?? 0 }
             let wide = Int64(bitPattern: bytes.reduce(0) { $0 << 8 | UInt64($1) })
             let narrow = Int32(truncatingIfNeeded: wide)
             let (long, short) = (try wide.configurationBytes(), try narrow.configurationBytes())

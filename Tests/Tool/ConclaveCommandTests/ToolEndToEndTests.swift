@@ -88,6 +88,19 @@ struct ToolEndToEndTests {
         }
     }
 
+    @Test("Setting a value warns only if it replaces JSON with something else, and publishes it anyway")
+    func replacingJSON() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            for value in ["plain", "still plain", #"{"rate": 1}"#, #"{"rate": 2}"#] {
+                #expect(await tool.run("config", "set", "/c/a", value).errors == "")
+            }
+            let result = await tool.run("config", "set", "/c/a", "{rate: 3}")
+            #expect(result.status == 0 && result.output == "version 4\n")
+            #expect(result.errors.contains("the previous value of /c/a was JSON and the new one is not"))
+        }
+    }
+
     @Test("Versions are kept, listed and gone back to")
     func history() async throws {
         try await withServer { server in

@@ -121,7 +121,20 @@ package enum ConfigTool: ToolCommand {
         _ value: Value, to bytes: [UInt8], _ expectation: Value.Expectation, _ arguments: Arguments,
         _ context: ToolContext
     ) async throws {
+        var replacesJSON = false
+        if JSONTree(bytes) == nil {
+            do {
+                replacesJSON = try await value.current().flatMap { JSONTree($0.value) } != nil
+            } catch let error as ZooKeeperError where error.code == .noAuth {
+                // A client may be allowed to write a node that it may not read.
+            }
+        }
         report(try await value.publish(bytes, expecting: expectation), arguments, context)
+        if replacesJSON {
+            context.console.errorLine(
+                "\(Tool.name) config: warning: the previous value of \(arguments.positional[1]) was JSON and the new "
+                    + "one is not, so subscribers that expect JSON will ignore it")
+        }
     }
 
     private static func version(_ arguments: Arguments) throws(UsageError) -> Int32 {

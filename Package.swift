@@ -194,7 +194,7 @@ let package = Package(
                 "ConclaveLibC", "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore",
                 "ConclaveWire",
                 "ConclaveTree", "ConclaveStorage", "ConclaveConsensus", "ConclaveReplica", "ConclaveSession",
-                "ConclaveClient", "Recipes",
+                "ConclaveSystem", "ConclaveClient", "Recipes",
             ],
             path: "Benchmarks/Micro", exclude: ["thresholds.txt"], swiftSettings: strict),
         .target(name: "CBenchmarkCounting", path: "Benchmarks/Counting"),

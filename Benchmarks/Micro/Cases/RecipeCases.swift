@@ -1,10 +1,37 @@
+import ConclaveLibC
+import ConclaveSystem
 import Recipes
+import Synchronization
 
 private let own = AttemptID(high: 1, low: 2)
 
 private func contender(_ number: Int, _ id: AttemptID) -> String {
     let digits = String(number)
     return "_c_\(id.text)-lock-" + String(repeating: "0", count: 10 - digits.count) + digits
+}
+
+private struct Settings: Codable, ConfigurationValue {
+    var rate = 100
+    var greeting = "a text that is too long to be stored inline"
+    var weights = ["a": 1]
+}
+
+/// Returns a live setting whose client has been closed, so that no background work is counted. Reading is the same in
+/// every state.
+private func quietSetting() throws -> LiveConfiguration<Settings> {
+    let port = try ReservedPort()
+    let listener = try port.listen()
+    defer { listener.close() }
+    let ensemble = try EnsembleClient(connectingTo: "127.0.0.1:\(port.number)")
+    let setting = LiveConfiguration(ensemble, at: "/settings", default: Settings())
+    let isClosed = Atomic(false)
+    Task {
+        await setting.close()
+        await ensemble.close()
+        isClosed.store(true, ordering: .releasing)
+    }
+    while !isClosed.load(ordering: .acquiring) { usleep(1_000) }
+    return setting
 }
 
 /// What the decisions of recipes cost, beside the requests that they make.
@@ -19,5 +46,9 @@ let recipeCases: [MicroCase] = [
                 }
             }
         }
-    }
+    },
+    MicroCase("recipe-live-read", "one read of a live setting with three fields", operations: 1_024) {
+        let setting = try quietSetting()
+        return { for _ in 0..<1_024 { keep(setting.value.rate) } }
+    },
 ]

@@ -121,6 +121,10 @@ STAGES = [
         "command -v ip || { apt-get -qq update && apt-get -qq install --no-install-recommends iproute2; }",
         "sync; Benchmarks/embedded",
     ], needs=["release"]),
+    Stage("hummingbird", "deep", "two versions of a Hummingbird service share locks and settings, tested over HTTP", [
+        "export CONCLAVE_HUMMINGBIRD=1; "
+        + nested_package_tests("Tests/Compatibility/Integrations") + " --filter BankTests",
+    ], needs=["build"], limit_minutes=30),
     Stage("dead-holder", "deep", "the lock of a killed holder is free at once, and that of a stopped holder is not", [
         "Benchmarks/dead-holder",
     ], needs=["release"]),

@@ -11,6 +11,9 @@ let language: [SwiftSetting] = [
 ]
 let strict = language + warnings
 
+// Hummingbird takes minutes to compile, so its service and that service's tests are built only on request.
+let hasHummingbird = Context.environment["CONCLAVE_HUMMINGBIRD"] == "1"
+
 // A package of its own, so that the one above needs no other.
 let package = Package(
     name: "integrations",
@@ -37,7 +40,7 @@ let package = Package(
                 .product(name: "Tracing", package: "swift-distributed-tracing"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
-            path: "Sources", exclude: ["Shop"], swiftSettings: strict),
+            path: "Sources", exclude: ["Bank", "Shop"], swiftSettings: strict),
         // The manual's service. Its adapters are links, where a user has copies.
         .executableTarget(
             name: "Shop",
@@ -59,6 +62,20 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            path: "Tests", swiftSettings: strict),
+            path: "Tests", exclude: hasHummingbird ? [] : ["BankTests.swift"], swiftSettings: strict),
     ]
 )
+
+if hasHummingbird {
+    package.dependencies.append(.package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"))
+    package.targets.append(
+        .executableTarget(
+            name: "Bank",
+            dependencies: [
+                .product(name: "Recipes", package: "conclave"),
+                .product(name: "Hummingbird", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            swiftSettings: strict))
+}

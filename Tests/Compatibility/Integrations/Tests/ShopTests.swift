@@ -18,12 +18,25 @@ struct ShopTests {
         #expect(page.contains(source[try #require(source.firstRange(of: "\n\n")).upperBound...]))
     }
 
+    @Test("The manual shows the whole adapter for swift-log and swift-service-lifecycle, which has at most 15 lines")
+    func adapter() throws {
+        let tests = URL(filePath: #filePath).deletingLastPathComponent()
+        let source = try String(
+            contentsOf: tests.appending(path: "../Sources/Adapters/RecipeService.swift"), encoding: .utf8)
+        let page = try String(
+            contentsOf: tests.appending(path: "../../../../docs/ServerApplications.md"), encoding: .utf8)
+        #expect(source.count { $0 == "\n" } <= 15)
+        #expect(page.contains("```\n\(source)```\n"))
+    }
+
     @Test("It leads, consumes with the newest settings, and hands over at a graceful shutdown")
     func life() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try await servers.connect()
             let orders = DistributedQueue<Coded<[String: Int]>>(client, at: "/shop/orders")
             let first = try WorkerProcess("Shop", arguments: [servers.connectString])
+            // The client's events reach the service's logger.
+            #expect(try await first.line(with: "connected").contains("info shop"))
             _ = try await first.line(with: "leads")
             try await orders.put(Coded(["id": 0]))
             _ = try await first.line(with: "ships 0 by post")

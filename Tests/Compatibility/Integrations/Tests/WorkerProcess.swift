@@ -11,7 +11,7 @@ final class WorkerProcess: Sendable {
 
     init(_ program: String = "Worker", arguments: [String] = [], environment: [String: String] = [:]) throws {
         let folder = try #require(Bundle.main.executableURL).deletingLastPathComponent()
-        process.executableURL = folder.appending(path: program)
+        process.executableURL = program.hasPrefix("/") ? URL(filePath: program) : folder.appending(path: program)
         process.arguments = arguments
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
         process.standardError = errors.pipe
@@ -29,8 +29,13 @@ final class WorkerProcess: Sendable {
     /// Asks it to end, and waits until it has.
     ///
     /// - Returns: its status, and everything that it has written.
-    func terminate() async throws -> (status: Int32, log: [String], metrics: [String]) {
+    func terminate() async throws -> (status: Int32, log: [String], output: [String]) {
         process.terminate()
+        return try await wait()
+    }
+
+    /// Waits until the process has ended, and returns the same as `terminate`.
+    func wait() async throws -> (status: Int32, log: [String], output: [String]) {
         // The pipes end with the process.
         _ = await errors.next { _ in false }
         _ = await output.next { _ in false }

@@ -40,8 +40,8 @@ struct WorkerTests {
             #expect(try await master.candidates().isEmpty)
             #expect(try await DistributedLock(client, at: "/shop/locks/stock").contenders().isEmpty)
             try check(spans: end.log)
-            check(metrics: end.metrics)
-            #expect(!(end.log + end.metrics).contains { $0.contains(Self.password) })
+            check(metrics: end.output)
+            #expect(!(end.log + end.output).contains { $0.contains(Self.password) })
         }
     }
 

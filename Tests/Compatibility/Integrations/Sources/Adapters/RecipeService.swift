@@ -1,13 +1,15 @@
-// swift-service-lifecycle: any call that takes `until:` as a service of a ServiceGroup.
+import Logging
+import Recipes
 import ServiceLifecycle
 
-/// A graceful shutdown lets the present item, run or term come to its end.
-///
-/// ```swift
-/// RecipeService { end in try await orders.consume(until: end) { try await ship($0.item) } }
-/// ```
+extension Logger: @retroactive ClientInstruments {
+    public func happened(_ news: ClientEvent) { log(level: .init(rawValue: news.level.rawValue) ?? .info, "\(news)") }
+    public func happened(_ news: RecipeEvent) { log(level: .init(rawValue: news.level.rawValue) ?? .info, "\(news)") }
+}
+extension EnsembleClient: @retroactive Service {
+    public func run() async throws { try await run(until: gracefulShutdown) }
+}
 struct RecipeService: Service {
     let call: @Sendable (_ end: @escaping @Sendable () async throws -> Void) async throws -> Void
-
     func run() async throws { try await call { try await gracefulShutdown() } }
 }

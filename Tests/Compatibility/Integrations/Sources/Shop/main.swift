@@ -6,7 +6,7 @@ import UnixSignals
 
 struct Order: Codable, QueueItem { let id: Int }
 let logger = Logger(label: "shop")
-try await withEnsembleClient(connectingTo: CommandLine.arguments[1]) { ensemble in
+try await withEnsembleClient(connectingTo: CommandLine.arguments[1], options: .init(instruments: logger)) { ensemble in
     let settings = try await ConfigurationSetProvider(ConfigurationSet(ensemble, at: "/shop/settings"))
     let config = ConfigReader(provider: settings)
     // In one replica at a time.

@@ -5,6 +5,11 @@ struct WrongResult: Error, CustomStringConvertible {
     let description: String
 }
 
+/// The error of a body that is made to throw.
+struct BodyFailure: Error, CustomStringConvertible {
+    var description: String { "the database is down" }
+}
+
 /// A play has not gone as expected.
 struct Deviation: Error, CustomStringConvertible {
     let description: String

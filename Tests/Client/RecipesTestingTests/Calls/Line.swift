@@ -26,11 +26,13 @@ final class Line: Sendable {
 
     private static let reason = "the test has cut this line"
 
+    private let warningLog: WarningLog?
     private let clock = EnsembleClock()
     private let system: SystemRuntime
     private let state = Mutex(State())
 
-    init() throws { system = try SystemRuntime() }
+    /// - Parameter warningLog: where a client without instruments prints.
+    init(warningLog: WarningLog? = nil) throws { (system, self.warningLog) = (try SystemRuntime(), warningLog) }
 
     /// For the next session.
     func runtime() -> any ClientRuntime { Runtime(line: self, system: system.sibling()) }
@@ -121,6 +123,7 @@ final class Line: Sendable {
             system.stop()
         }
 
+        var warningLog: WarningLog? { line.warningLog }
         var wallTime: WallTime { system.wallTime }
         var executor: (any TaskExecutor)? { system.executor }
         func random() -> UInt64 { system.random() }

@@ -16,7 +16,7 @@ final class Play {
     let line: Line
     let traffic: Traffic
     private let venue: Venue
-    private let client: EnsembleClient
+    let client: EnsembleClient
     private var call: Row.Call?
     /// The session that ``connect()`` has made.
     private var first: ZooKeeperClient?
@@ -121,7 +121,27 @@ final class Play {
         try await recover()
     }
 
+    /// Overwrites every node at and below the path that has data.
+    func overwriteData(with bytes: [UInt8]) async throws {
+        var paths = [stage.path]
+        while let path = paths.popLast() {
+            do throws(ZooKeeperError) {
+                paths += try await venue.peer.children(of: path).names.map { path + "/" + $0 }
+                if try await venue.peer.exists(path)?.dataLength != 0 {
+                    try await venue.peer.setData(at: path, to: bytes)
+                }
+            } catch {
+                guard error.code == .noNode else { throw error }
+            }
+        }
+    }
+
     // MARK: Looking on
+
+    /// Whether a recipe has reported a warning that names the path and has this text.
+    func hasWarned(of cause: String) -> Bool {
+        traffic.warnings.contains { $0.contains(stage.path) && $0.contains(cause) }
+    }
 
     var requests: Int { traffic.begun - requestsBefore }
 

@@ -8,6 +8,11 @@ enum Situation: String, CaseIterable, Sendable {
     case lostSession = "over a lost session"
     case unfitName = "with a name unfit for a node"
     case closedRoot = "below a closed root"
+    case timeoutPasses = "when its timeout passes"
+    case unansweredWrite = "with a write that gets no reply"
+    case noServer = "with a mistyped address"
+    case undecodableData = "with undecodable data"
+    case throwingBody = "with a body that throws"
 }
 
 /// Arranges something on the server. It is given the stage of the peer, whose connection never fails.
@@ -50,8 +55,11 @@ struct Row: Sendable {
     func reason(against situation: Situation, _ call: PublicCall) -> String? {
         if let exemption { return exemption }
         switch situation {
-        case .beforeServers: return isOnHandle ? "is made on a handle that only a server gives" : nil
-        case .zeroTimeout: return call.hasTimeout ? nil : "has no timeout"
+        case .beforeServers, .noServer: return isOnHandle ? "is made on a handle that only a server gives" : nil
+        case .unansweredWrite: return conduct.writes ? nil : "need not write"
+        case .undecodableData: return given != nil ? nil : "needs no stored data"
+        case .throwingBody: return body != nil ? nil : "takes no body"
+        case .zeroTimeout, .timeoutPasses: return call.hasTimeout ? nil : "has no timeout"
         case .unfitName: return call.takesName || isNamed ? nil : "takes no name"
         case .longOutage, .cancelledInOutage, .lostSession, .closedRoot: return nil
         }

@@ -9,7 +9,7 @@ struct Script {
     /// Far more than any call needs, and what a loop makes in a moment.
     private static let requestLimit = 200
 
-    private let row: Row
+    let row: Row
     private let venue: Venue
     private var deviations: [String] = []
 
@@ -24,11 +24,16 @@ struct Script {
         case .lostSession: await script.lostSession()
         case .unfitName: for name in unfitNames { await script.unfit(name) }
         case .closedRoot: await script.closedRoot()
+        case .timeoutPasses: await script.timeouts()
+        case .unansweredWrite: await script.unansweredWrites()
+        case .noServer: await script.noServer()
+        case .undecodableData: await script.undecodableData()
+        case .throwingBody: await script.throwingBody()
         }
         return script.deviations
     }
 
-    private mutating func play(
+    mutating func play(
         _ title: String, name: String = "name", isBlocked: Bool = false, isCalm: Bool = false,
         _ steps: (Play) async throws -> Void
     ) async {

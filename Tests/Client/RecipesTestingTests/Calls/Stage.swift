@@ -18,6 +18,8 @@ final class Stage: Sendable {
         /// The same, but it returns if it is cancelled.
         case staysOnceAndReturns
         case stays
+        /// The first time it throws a ``BodyFailure``.
+        case throwsOnce
     }
 
     struct State {
@@ -75,6 +77,7 @@ final class Stage: Sendable {
             state.entries += 1
             return (state.work, state.entries == 1)
         }
+        if work == .throwsOnce, isFirst { throw BodyFailure() }
         guard work == .stays || work != .returns && isFirst else { return }
         do {
             try await endWork.wait()

@@ -2,12 +2,14 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Counts the requests of a client, and can have the answers dropped from its next write on.
+/// Counts the requests of a client, keeps its recipes' warnings, and can drop the answers from its next write on.
 final class Traffic: ClientInstruments {
     private struct State {
         var begun = 0
         var ended = 0
         var awaitsWrite = false
+        var hasUnansweredWrite = false
+        var warnings: [String] = []
     }
 
     private let line: Line
@@ -18,6 +20,13 @@ final class Traffic: ClientInstruments {
     var begun: Int { state.withLock(\.begun) }
     var isIdle: Bool { state.withLock { $0.begun == $0.ended } }
     var awaitsWrite: Bool { state.withLock(\.awaitsWrite) }
+    /// Whether a write was sent and has ended without a reply.
+    var hasUnansweredWrite: Bool { state.withLock(\.hasUnansweredWrite) }
+    var warnings: [String] { state.withLock(\.warnings) }
+
+    func happened(_ event: RecipeEvent) {
+        if event.level >= .warning { state.withLock { $0.warnings.append(event.description) } }
+    }
 
     func dropAnswersAtNextWrite() { state.withLock { $0.awaitsWrite = true } }
 
@@ -28,6 +37,11 @@ final class Traffic: ClientInstruments {
             $0.begun += 1
             if writes { $0.awaitsWrite = false }
         }
-        return { [self] _ in state.withLock { $0.ended += 1 } }
+        return { [self] error in
+            state.withLock {
+                $0.ended += 1
+                if error?.mayHaveWritten == true { $0.hasUnansweredWrite = true }
+            }
+        }
     }
 }

@@ -1,0 +1,52 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveServer
+import Foundation
+import TestFixtures
+import TestLanes
+import Testing
+
+@Suite("What a service learns about its servers", .live)
+struct AvailabilityTests {
+    @Test("`isConnected` becomes true without any call, is false during an outage, and stays false after closing")
+    func readiness() async throws {
+        let quorum = try await LocalQuorum.start(servers: 1)
+        let ensemble = try EnsembleClient(connectingTo: quorum.connectString, options: .init(instruments: .silent))
+        #expect(try await comesTrue { ensemble.isConnected })
+        try await quorum.kill(1)
+        #expect(try await comesTrue { !ensemble.isConnected && !ensemble.session.isConnected })
+        try await quorum.restart(1)
+        #expect(try await comesTrue { ensemble.isConnected && ensemble.session.isConnected })
+        await ensemble.close()
+        #expect(!ensemble.isConnected && !ensemble.session.isConnected)
+        await quorum.stop()
+    }
+
+    @Test("A session timeout that the server changes is one warning with both values", arguments: [30_000, 40_000])
+    func changedTimeout(granted: Int32) async throws {
+        let (server, recorder) = (try FakeServer(), ClientRecorder())
+        defer { server.stop() }
+        let (client, peer) = try await server.client(timeout: granted) { $0.instruments = recorder }
+        peer.cut()
+        _ = try await server.session(timeout: granted)
+        await recorder.until(.reconnected)
+        let changes = recorder.events.values.filter { $0.kind == .timeoutChanged }
+        #expect(changes.map(\.reason) == (granted == 30_000 ? [] : ["the client asked for 30000 ms and got 40000 ms"]))
+        #expect(changes.allSatisfy { $0.level == .warning } && client.isConnected)
+    }
+
+    @Test("An error is unavailable by its own code or by its cause")
+    func unavailable() {
+        let outage = ZooKeeperError(.unreachable)
+        #expect(outage.isUnavailable && ZooKeeperError(.deadlineExceeded, underlying: outage).isUnavailable)
+        for code in [ZooKeeperError.Code.deadlineExceeded, .noNode, .cancelled, .closed, .authenticationFailed] {
+            #expect(!ZooKeeperError(code).isUnavailable)
+        }
+    }
+
+    @Test("`localizedDescription` gives the message, the path and the code")
+    func localized() {
+        let error: any Error = ZooKeeperError(.noNode, path: "/missing")
+        #expect(error.localizedDescription == "the node does not exist: /missing (NoNode)")
+    }
+}

@@ -1,0 +1,59 @@
+import ConclaveClient
+import ConclaveCore
+import Foundation
+import Testing
+
+@Suite("Errors in events")
+struct EventTextTests {
+    private struct Settings: Codable {
+        enum Mode: String, Codable { case fast }
+        struct Host: Codable { var port: UInt8 }
+
+        var mode: Mode?
+        var hosts: [Host]?
+        var users: [String: Host]?
+        var shards: [Int: Host]?
+        var rates: [String: Double]?
+    }
+
+    private struct Wrapper: Error { let cause: (any Error)? }
+
+    @Test(
+        "A decoding error names the place and the type, and neither a value nor a dictionary's key",
+        arguments: [
+            (#"{"hosts":[{"port":1},{"other":4711}]}"#, #"the field "hosts[1].port" is missing"#),
+            (#"{"hosts":[{"port":"4711"}]}"#, #"the field "hosts[0].port" is not of the type UInt8"#),
+            (#"{"hosts":[{"port":null}]}"#, #"the field "hosts[0].port" is null or absent"#),
+            (#"{"users":{"ann-4711":{}}}"#, #"the field "users.*.port" is missing"#),
+            (#"{"shards":{"4711":{}}}"#, #"the field "shards.*.port" is missing"#),
+            (#"{"shards":{"x4711":{}}}"#, #"the field "shards.*" is not of the type Int"#),
+            (#"{"mode":"slow-4711"}"#, #"the field "mode" has a value that its type does not allow"#),
+            (#"{"hosts":[{"port":4711}]}"#, "does not"),
+            ("{4711", "it is malformed"),
+            (#""4711""#, "the top level is not of the type"),
+        ])
+    func decoding(json: String, expected: String) throws {
+        let error = try #require(throws: Swift.DecodingError.self) {
+            try JSONDecoder().decode(Settings.self, from: Data(json.utf8))
+        }
+        let forms: [any Error] = [error, ZooKeeperError(.holdLost, underlying: error), Wrapper(cause: error)]
+        for text in forms.map(\.descriptionForEvents) {
+            #expect(text.contains(expected) && !text.contains("4711"), "\(text)")
+        }
+    }
+
+    @Test("An encoding error names the place, and no dictionary's key")
+    func encoding() throws {
+        let error = try #require(throws: Swift.EncodingError.self) {
+            try JSONEncoder().encode(Settings(rates: ["ann": .infinity]))
+        }
+        let text = error.descriptionForEvents
+        #expect(text.hasPrefix(#"the value cannot be encoded: the field "rates"#) && !text.contains("ann\""), "\(text)")
+    }
+
+    @Test("Any other error describes itself")
+    func others() {
+        let error = ZooKeeperError(.noNode, path: "/a", underlying: CancellationError())
+        #expect(error.descriptionForEvents == error.description)
+    }
+}

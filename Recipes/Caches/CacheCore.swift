@@ -57,7 +57,7 @@ final class CacheCore: Sendable {
             do {
                 return try await self.filled.wait()
             } catch {
-                throw ZooKeeperError(expiry.isSet ? .deadlineExceeded : .cancelled, path: self.path)
+                throw expiry.error(at: self.path, on: self.sessions)
             }
         }
         if case .ended(let error) = status { throw error ?? ZooKeeperError(.closed, path: path) }

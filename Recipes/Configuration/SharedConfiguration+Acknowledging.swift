@@ -172,15 +172,14 @@ extension SharedConfiguration {
         to revision: ConfigurationRevision<Value>, from count: Int, timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {
         let (path, deadline) = (path, Deadline(after: timeout, on: sessions.runtime))
-        @Sendable func tooFew(_ answers: [ConfigurationAcknowledgement]) -> ZooKeeperError {
-            ZooKeeperError(
-                .deadlineExceeded, path: path, message: "\(answers.count) of \(count) subscribers have answered")
+        @Sendable func tooFew(_ answers: [ConfigurationAcknowledgement]) -> String {
+            "\(answers.count) of \(count) subscribers have answered"
         }
         if deadline.isImmediate {
             let answers = try await Attempt.run(sessions, at: path, by: deadline) { attempt throws(ZooKeeperError) in
                 try await self.acknowledgements(attempt.client).filter { $0.zxid >= revision.zxid }
             }
-            guard answers.count >= count else { throw tooFew(answers) }
+            guard answers.count >= count else { throw .timeout(at: path, tooFew(answers)) }
             return answers
         }
         let cache = ChildrenCache(sessions, at: appliedPath)
@@ -195,8 +194,7 @@ extension SharedConfiguration {
                 let answers = answers()
                 if answers.count >= count { return answers }
             }
-            guard expiry.isSet else { throw ZooKeeperError(.cancelled, path: path) }
-            throw tooFew(answers())
+            throw expiry.error(at: path, on: self.sessions, tooFew(answers()))
         }
     }
 

@@ -126,7 +126,7 @@ public struct MasterElection: Sendable {
             patience: isTry ? .once : .wait,
             deadline: isTry ? .never : .init(after: timeout, on: contenders.sessions.runtime),
             report: onPosition.map { PositionReport($0) })
-        guard let hold else { throw ZooKeeperError(.deadlineExceeded, path: contenders.path) }
+        guard let hold else { throw ZooKeeperError.timeout(at: contenders.path) }
         return LeadershipTerm(hold, acl: contenders.acl)
     }
 

@@ -95,7 +95,7 @@ public struct DistributedLock: Sendable {
             let turns = outer.turns
             let isTry = timeout.map { $0 <= .zero } ?? false
             if !isTry { try await turns.take(by: Deadline(after: timeout, on: sessions.runtime), path: path) }
-            guard !isTry || turns.tryToTake() else { throw ZooKeeperError(.deadlineExceeded, path: path) }
+            guard !isTry || turns.tryToTake() else { throw ZooKeeperError.timeout(at: path) }
             defer { turns.pass() }
             if let result = try await share(outer.hold, body) { return result }
         }
@@ -129,7 +129,7 @@ public struct DistributedLock: Sendable {
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil
     ) async throws(ZooKeeperError) -> LockGrant {
         if let timeout, timeout <= .zero {
-            guard let grant = try await tryAcquire() else { throw ZooKeeperError(.deadlineExceeded, path: path) }
+            guard let grant = try await tryAcquire() else { throw ZooKeeperError.timeout(at: path) }
             return grant
         }
         return try await acquire(

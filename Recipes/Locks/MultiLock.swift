@@ -108,7 +108,7 @@ public struct MultiLock: Sendable {
         let hold = try await hold(
             patience: isTry ? .once : .wait, deadline: isTry ? .never : .init(after: timeout, on: sessions.runtime),
             report: onPosition.map { PositionReport($0) })
-        guard let hold else { throw ZooKeeperError(.deadlineExceeded, path: members.first?.path) }
+        guard let hold else { throw ZooKeeperError.timeout(at: members.first?.path) }
         return LockGrant(hold)
     }
 

@@ -199,7 +199,7 @@ public struct ReadWriteLock: Sendable {
         let isDone = try await contenders.upgrade(
             grant, patience: isTry ? .once : .wait,
             deadline: isTry ? .never : .init(after: timeout, on: contenders.sessions.runtime))
-        guard isDone else { throw ZooKeeperError(.deadlineExceeded, path: contenders.path) }
+        guard isDone else { throw ZooKeeperError.timeout(at: contenders.path) }
     }
 
     /// Turns a write lock or an upgradable read lock into a read lock. No writer can acquire the lock in between.
@@ -243,7 +243,7 @@ public struct ReadWriteLock: Sendable {
                 deadline: patience == .once ? .never : .init(after: timeout, on: contenders.sessions.runtime),
                 report: onPosition.map { PositionReport($0) },
                 as: kind == .read || isShared == true ? "read lock" : "write lock")
-        else { throw ZooKeeperError(.deadlineExceeded, path: contenders.path) }
+        else { throw ZooKeeperError.timeout(at: contenders.path) }
         return LockGrant(hold)
     }
 }

@@ -89,7 +89,7 @@ public struct WorkerSlots: Sendable {
         // Try for a free number before joining the queue. A blocking call waits here for a connection, but not for a
         // number.
         if let slot = try await take(by: deadline, isTry ? .once : .wait, waits: false) { return slot }
-        if isTry { throw ZooKeeperError(.deadlineExceeded, path: path) }
+        if isTry { throw ZooKeeperError.timeout(at: path) }
         // Only the first waiter in the queue watches the numbers, so that a freed number wakes one client.
         let turn = try await queue.acquire(deadline)
         do {

@@ -132,7 +132,7 @@ public struct DistributedSemaphore: Sendable {
             permits, patience: isTry ? .once : .wait,
             deadline: isTry ? .never : .init(after: timeout, on: sessions.runtime),
             report: onPosition.map { PositionReport($0) })
-        guard let hold else { throw ZooKeeperError(.deadlineExceeded, path: plan.path) }
+        guard let hold else { throw ZooKeeperError.timeout(at: plan.path) }
         return LockGrant(hold)
     }
 

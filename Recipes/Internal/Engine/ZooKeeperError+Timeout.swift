@@ -8,8 +8,8 @@ extension ZooKeeperError {
     /// A frozen server keeps its connection open for a while. It counts as an outage once it has left requests
     /// unanswered for half of the timeout, but at least for 50 ms and at most for a second.
     ///
-    /// - Parameter wait: the session on which the call has waited, and the call's timeout. It is `nil` for a call with
-    ///   a timeout of zero, which has just learned from a server that it would have to wait.
+    /// - Parameter wait: the session on which the call has waited, and the call's timeout. It is `nil` if the call
+    ///   knows that it is behind somebody else, as after a single try or behind another task of this process.
     static func timeout(
         at path: String?, _ message: String? = nil, after wait: (client: ZooKeeperClient, timeout: Duration)? = nil
     ) -> ZooKeeperError {

@@ -28,7 +28,7 @@ final class NestedScopeMutex: Sendable {
                 do {
                     try await turn.wait()
                 } catch {
-                    throw ZooKeeperError(expiry.isSet ? .deadlineExceeded : .cancelled, path: path)
+                    throw expiry.isSet ? ZooKeeperError.timeout(at: path) : ZooKeeperError(.cancelled, path: path)
                 }
             }
         } catch {

@@ -67,6 +67,15 @@ import Testing
         }
     }
 
+    @Test("One function makes the timeouts of all recipes, so that each tells an outage from waiting")
+    func timeouts() throws {
+        let making = try Regex(#"(\(|\? |^\s*)\.deadlineExceeded( :|,)"#)
+        for file in tree.files where file.path.hasPrefix("Recipes/") && !file.path.hasSuffix("+Timeout.swift") {
+            let found = file.lines(matching: making)
+            #expect(found.isEmpty, "\(found.joined(separator: "\n"))")
+        }
+    }
+
     @Test("Only storage and the simulator make receipts")
     func receipts() throws {
         let making = try Regex(#"DurableReceipt\("#)

@@ -39,7 +39,22 @@ func addValues(to table: Table) {
     value.row("updates", .wait, given: set, blocked: absent) { it, _ in try await follow(it.updates) { _ in true } }
 
     addConfigurations(to: table)
+    addLiveConfigurations(to: table)
     addConfigurationSets(to: table)
+}
+
+private func addLiveConfigurations(to table: Table) {
+    let live = table.recipe("LiveConfiguration") { LiveConfiguration($0.client, at: $0.path, default: "default") }
+    let shared: @Sendable (Stage) -> SharedConfiguration<String> = { SharedConfiguration($0.client, at: $0.path) }
+    let published: Arrangement = { try await shared($0).publish("given") }
+    live.row("ready(timeout:)", .wait, given: published) {
+        try await $0.ready(timeout: $1.timeout)
+        try check($0.value == "given")
+    }
+    live.row("update(_:)", .write, given: published, effect: { Int(try await shared($0).current()?.version ?? -1) }) {
+        live, _ in try await live.update { $0 = "mine" }
+    }
+    live.row("close()", .immediate) { live, _ in await live.close() }
 }
 
 private func addConfigurations(to table: Table) {

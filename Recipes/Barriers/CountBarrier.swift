@@ -72,7 +72,12 @@ public struct CountBarrier: Sendable {
                 (try await client.data(at: path), try await client.children(of: path).names)
             }
             let members = names.filter { $0.hasPrefix("\(node.stat.version)-") }
-            return CountBarrierValue(node.bytes).map { (members.count, $0.count) }
+            if let value = CountBarrierValue(node.bytes) { return (members.count, value.count) }
+            if !node.bytes.isEmpty {
+                let error = ZooKeeperError(.dataInconsistency, message: "the node's data is not that of a barrier")
+                sessions.session.report(error, of: "barrier", at: path, "it is treated as missing")
+            }
+            return nil
         } catch let error where error.code == .noNode {
             return nil
         }

@@ -195,7 +195,7 @@ public struct CommandChannel: Sendable {
             do {
                 return try await bound.follow(as: name, startingAt: start, timeout: timeout, joined, grace, handler)
             } catch {
-                guard sessions.successor(of: client) != nil else { throw error }
+                guard sessions.successor(of: client, for: path) != nil else { throw error }
                 // The timeout applies only to the first join. After that, the name is held by this client's own lost
                 // session, which will expire.
                 timeout = joined.value == nil ? end.map { $0.duration(since: runtime.now) } : nil

@@ -33,10 +33,9 @@ enum CodingErrorText {
         case .valueNotFound(let type, let context):
             return "\(subject(context.codingPath)) is null or absent, but must be of the type \(type)"
         case .dataCorrupted(let context):
-            // `JSONDecoder` reports both bad syntax and a number that does not fit its type in this way.
-            let isSyntax = context.codingPath.isEmpty && context.underlyingError != nil
-            return isSyntax
-                ? "it is malformed, or has a number that does not fit its type"
+            // `JSONDecoder` reports both bad syntax and a number that does not fit its type without a path.
+            return context.codingPath.isEmpty
+                ? "it is malformed, or has a value that does not fit its type"
                 : "\(subject(context.codingPath)) has a value that its type does not allow"
         @unknown default: return "it does not match the type"
         }

@@ -35,15 +35,18 @@ extension SessionSource {
 
     /// Returns the session that replaces an ended session.
     ///
+    /// - Parameter path: the recipe that continues in the new session. If it is given, the change is reported.
     /// - Throws: the error that ended the session, if a new session would not help or the source has no other session.
-    package func successor(ofEnded client: ZooKeeperClient) throws(ZooKeeperError) -> ZooKeeperClient {
-        try successor(of: client, after: client.driver.overError(attempted: "reconnect", path: nil))
+    package func successor(ofEnded client: ZooKeeperClient, for path: String? = nil) throws(ZooKeeperError)
+        -> ZooKeeperClient
+    {
+        try successor(of: client, after: client.driver.overError(attempted: "reconnect", path: path))
     }
 
     /// Returns the session that replaces `client`, or `nil` if `client` is still alive or cannot be replaced.
-    package func successor(of client: ZooKeeperClient) -> ZooKeeperClient? {
+    package func successor(of client: ZooKeeperClient, for path: String? = nil) -> ZooKeeperClient? {
         // The error only repeats why the session has ended, which its last event has reported.
-        client.state.isOver ? try? successor(ofEnded: client) : nil
+        client.state.isOver ? try? successor(ofEnded: client, for: path) : nil
     }
 
     /// Runs an idempotent operation, and retries it if the connection or the session is lost.

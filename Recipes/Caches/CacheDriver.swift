@@ -42,7 +42,7 @@ struct CacheDriver: ~Copyable {
         return Task.detached(executorPreference: client.runtime.executor) {
             var driver = CacheDriver(client: client, core: core, scope: scope, limits: limits, watchMode: watchMode)
             var error = await driver.run()
-            while error != nil, let next = sessions.successor(of: driver.client) {
+            while error != nil, let next = sessions.successor(of: driver.client, for: core.path) {
                 driver.resume(with: next)
                 error = await driver.run()
             }

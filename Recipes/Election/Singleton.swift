@@ -147,6 +147,9 @@ public struct Singleton: Sendable {
             do {
                 term = try await election.campaign()
             } catch {
+                if error.code.isWorthNewSession {
+                    report(error, through: client, "the singleton waits for a new session")
+                }
                 if error.isSessionOver { return nil }
                 if error.code == .badArguments || error.code == .invalidACL { return .failure(error) }
                 throw error

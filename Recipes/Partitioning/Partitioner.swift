@@ -105,7 +105,7 @@ public struct Partitioner: Sendable {
             do {
                 return try await part.takePart(body)
             } catch {
-                guard sessions.successor(of: client) != nil else { throw error }
+                guard sessions.successor(of: client, for: path) != nil else { throw error }
                 let own = error as? ZooKeeperError
                 guard !error.isCancellation, own?.isInterruption != true, own?.code != .holdLost else { continue }
                 client.report(error, of: "partitioner", at: path, "the member joins again with a new session")

@@ -332,7 +332,8 @@ package final class Hold: Sendable {
         do throws(ZooKeeperError) {
             if try await sent?.value() != nil { return notifier?.waiter?.leave(.deleted) ?? () }
         } catch {
-            if error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver { throw error }
+            // After an unreadable reply, the removal below finds out what is left.
+            if error.isInterruption { throw error }
             if error.code == .noNode, error.path != marker {
                 noteRemoval()
                 if marker == nil { return }

@@ -76,7 +76,9 @@ extension Hold {
         } catch {
             cancelReplacement()
             if error.code == .holdLost { lose(.nodeRemoved) }
-            guard error.isOutcomeUnknown else { throw error.code == .holdLost ? lostError() : error }
+            guard error.isOutcomeUnknown, !error.isSessionOver else {
+                throw error.code == .holdLost ? lostError() : error
+            }
             if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { monitors.stop() }
             // Delete the old node first. After that the transaction can no longer succeed and create the new node.
             client.cleaner.start { [path] client throws(ZooKeeperError) in

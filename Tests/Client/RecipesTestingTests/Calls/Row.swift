@@ -49,19 +49,12 @@ struct Row: Sendable {
     /// Makes the object, and returns the call on it.
     var make: @Sendable (Stage) async throws -> Call = { _ in {} }
 
-    private static let pathlessInOutage = [
-        "Singleton.run", "Partitioner.run", "NodeCache.", "ChildrenCache.", "SubtreeCache.", "ServiceDirectory.",
-        "LiveConfiguration.ready", "SharedConfiguration.answers",
-    ]
-
     var title: String { name + (variant.map { ", " + $0 } ?? "") }
 
     /// Why a situation does not apply; `nil` if it does.
     func reason(against situation: Situation, _ call: PublicCall) -> String? {
         if let exemption { return exemption }
         switch situation {
-        case .noServer where Self.pathlessInOutage.contains(where: name.hasPrefix):
-            return "leaves the warning to the client, which names the server but no path"
         case .beforeServers, .noServer: return isOnHandle ? "is made on a handle that only a server gives" : nil
         case .unansweredWrite: return conduct.writes ? nil : "need not write"
         case .undecodableData: return given != nil ? nil : "needs no stored data"

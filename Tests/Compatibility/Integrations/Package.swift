@@ -77,5 +77,6 @@ if hasHummingbird {
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            swiftSettings: strict))
+            // The service has the language settings of a new package, as a user's service would.
+            swiftSettings: warnings))
 }

@@ -65,9 +65,9 @@ struct Bank<Settings: BankSettings> {
 
 /// Answers 503 during an outage, and 409 if a wait ran out because another request holds the lock.
 private struct CoordinationErrors: RouterMiddleware {
-    @concurrent func handle(
+    func handle(
         _ request: Request, context: BasicRequestContext,
-        next: @concurrent (Request, BasicRequestContext) async throws -> Response
+        next: (Request, BasicRequestContext) async throws -> Response
     ) async throws -> Response {
         do {
             return try await next(request, context)

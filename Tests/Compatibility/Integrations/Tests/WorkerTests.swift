@@ -51,7 +51,7 @@ struct WorkerTests {
             let master = try start("a", beside: servers)
             _ = try await master.line(with: "leads")
             let other = try start("b", beside: servers)
-            _ = try await other.line(with: "waits for election")
+            _ = try await other.line(with: "event=waiting path=/shop/master")
             #expect(try await other.terminate().status == 0)
 
             await servers.quorum.killAll()

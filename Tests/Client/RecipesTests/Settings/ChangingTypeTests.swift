@@ -66,7 +66,8 @@ struct ChangingTypeTests {
     @Test("An update keeps unknown fields at every depth with their digits, and removes what the change removed")
     func unknownFields() throws {
         let stored =
-            #"{"a":{"id":123456789012345678901234567890,"name":"a","price":0.10,"weight":1},"b":{"name":"b","weight":1}}"#
+            #"{"a":{"id":123456789012345678901234567890,"name":"a","price":0.10,"weight":1},"#
+            + #""b":{"name":"b","weight":1}}"#
         let result = try Self.update(stored, as: [String: Host].self) {
             $0["a"]?.weight = 2
             $0["b"] = nil

@@ -25,8 +25,9 @@ struct ShopTests {
             contentsOf: tests.appending(path: "../Sources/Adapters/RecipeService.swift"), encoding: .utf8)
         let page = try String(
             contentsOf: tests.appending(path: "../../../../docs/ServerApplications.md"), encoding: .utf8)
-        #expect(source.count { $0 == "\n" } <= 15)
-        #expect(page.contains("```\n\(source)```\n"))
+        let adapter = source.trimmingPrefix("// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation\n")
+        #expect(adapter.count { $0 == "\n" } <= 15)
+        #expect(page.contains("```\n\(adapter)```\n"))
     }
 
     @Test("It leads, consumes with the newest settings, and hands over at a graceful shutdown")

@@ -384,7 +384,7 @@ package struct SessionMachine: Sendable {
 
     /// Handles a server's response to a ``SessionAction/check(id:_:)`` action.
     package mutating func checked(_ id: UInt32, now: Instant) {
-        hangDetector.checked(id, sentBytes: requests.sent.sum(of: \.bytes), now: now)
+        hangDetector.checked(id, sentBytes: requests.sent.sum(of: \.bytes), isConclave: hold.isConfirming, now: now)
     }
 
     // MARK: Time
@@ -971,7 +971,7 @@ package struct SessionMachine: Sendable {
         case .leave(let step):
             let other = servers.hosts.other(step)
             let reason =
-                "\(servers.current) does not answer, while \(other?.description ?? "another of its addresses") does"
+                "\(servers.current) does not answer; moving to \(other?.description ?? "another of its addresses")"
             servers.leave(for: other, isEstablished: isEstablished, now: now)
             if isEstablished { dropConnection(reason, now: now) } else { abortHandshake(reason, now: now) }
         }

@@ -46,7 +46,9 @@ struct HangTests {
     }
 
     /// Has had an answer that took so long.
-    private func served(_ servers: String = "a:1,b:2,c:3", roundTrip: Int64 = 0) throws -> (Conversation, HostAddress) {
+    private func served(_ servers: String = "a:1,b:2,c:3", roundTrip: Int64 = 0, isConclave: Bool = true) throws -> (
+        Conversation, HostAddress
+    ) {
         var talk = try Conversation(servers)
         talk.start()
         guard case .resolve(let attempt, let host)? = talk.actions().first else { throw CancellationError() }
@@ -57,7 +59,7 @@ struct HangTests {
         try talk.submit(.delete(path: "/a", version: -1))
         talk.time += roundTrip
         talk.reply(try #require(talk.requests().first).xid)
-        talk.confirm()
+        talk.confirm(isConclave)
         _ = talk.actions()
         return (talk, host)
     }
@@ -91,9 +93,19 @@ struct HangTests {
 
     @Test("A busy server that answers in order stays, and is checked ever more seldom")
     func busy() throws {
-        var (talk, _) = try served()
+        var (talk, _) = try served(isConclave: false)
         let outcome = play(&talk, Scene(own: 20))
         #expect(outcome.leftAfter == nil && outcome.checks == 4 && outcome.heartbeats == 1)
+    }
+
+    @Test(
+        "A silent connection to a Conclave server that answers checks is left after about 2 s, unless it is uploading",
+        arguments: [0, 500_000])
+    func silentConnection(uploadedBytes: Int) throws {
+        var (talk, _) = try served()
+        try talk.submit(.setData(path: "/a", data: [UInt8](repeating: 1, count: uploadedBytes), version: -1))
+        let left = play(&talk, Scene(own: 20), for: 4_000).leftAfter
+        #expect(uploadedBytes == 0 ? (2_000...2_400).contains(left ?? 0) : left == nil)
     }
 
     @Test("A distant server has time for its answer, although another is near")

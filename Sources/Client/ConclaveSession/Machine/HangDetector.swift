@@ -10,6 +10,9 @@ import ConclaveCore
 /// slow disk. The detector therefore sends a *check*: a four-letter word on a separate connection, which any running
 /// server answers immediately. The client leaves its server only if another server (the *witness*) does answer a check.
 /// Otherwise the fault may lie with the client's own host or network.
+///
+/// Conclave's servers answer a heartbeat ahead of waiting writes. If such a server answers three checks but not the
+/// heartbeat before them, the connection itself is dead, for example because a firewall has forgotten it.
 struct HangDetector: Sendable {
     enum Action: Equatable {
         case heartbeat
@@ -42,6 +45,8 @@ struct HangDetector: Sendable {
     /// The assumed upload speed, 1 Mbit/s. A tunnel may share one queue between all connections, so a check needs extra
     /// time in case it is queued behind the client's own requests.
     private static let uploadedBytesPerMillisecond = 125
+    /// The time after which an unanswered heartbeat counts against a connection. TCP retransmits three times in it.
+    private static let silenceMilliseconds: Int64 = 1_500
     /// How long a driver waits for the answer to a check.
     static let longestCheckMilliseconds: Int64 = 5_000
 
@@ -99,17 +104,25 @@ struct HangDetector: Sendable {
 
     /// Records that a server has answered the check with this id.
     ///
-    /// - Parameter sentBytes: the total size of the requests that the current server has not answered yet.
-    mutating func checked(_ id: UInt32, sentBytes: Int, now: Instant) {
+    /// - Parameters:
+    ///   - sentBytes: the total size of the requests that the current server has not answered yet.
+    ///   - isConclave: whether the current server is known to be one of Conclave's.
+    mutating func checked(_ id: UInt32, sentBytes: Int, isConclave: Bool, now: Instant) {
         guard case .checking(var check) = stage, id &- check.id <= check.askedOthers else { return }
-        guard id != check.id else { return recordFalseAlarm(now: now) }
+        let upload = Int64(sentBytes / Self.uploadedBytesPerMillisecond)
+        guard id != check.id else {
+            guard isConclave, falseAlarms >= 2, let heartbeatSentAt,
+                now.milliseconds(since: heartbeatSentAt) > Self.silenceMilliseconds + upload
+            else { return recordFalseAlarm(now: now) }
+            check.witness = check.witness ?? 1
+            return enter(.checking(check), for: 0, now: now)
+        }
         guard check.witness == nil else { return }
         check.witness = Int(id &- check.id)
         stage = .checking(check)
         // Whatever delayed the witness's reply may also delay the current server's reply, so allow time for that.
         let patience =
             isConnecting ? Self.answerMilliseconds << abandoned : Self.checkMilliseconds + 4 * roundTripMilliseconds
-        let upload = Int64(sentBytes / Self.uploadedBytesPerMillisecond)
         deadline = max(
             check.began.advanced(byMilliseconds: upload),
             check.began.advanced(byMilliseconds: patience),

@@ -7,7 +7,7 @@ import Recipes
 /// checks that the code in `main` is that of the page.
 @main
 struct FirstService {
-    struct Limits: Codable, ConfigurationValue {}
+    struct Limits: Codable, ConfigurationValue { var rate: Int }
 
     static func main() async throws {
         guard CommandLine.arguments.count == 2 else {
@@ -18,19 +18,19 @@ struct FirstService {
         try await withEnsembleClient(
             connectingTo: servers, stopsOnSignal: true
         ) { ensemble in
+            let limits = LiveConfiguration(
+                ensemble, at: "/config/limits", default: Limits(rate: 100))
+            let billing = Singleton(ensemble, at: "/singletons/billing")
             try await withThrowingTaskGroup { group in
                 group.addTask {
-                    let billing = MasterElection(
-                        ensemble, at: "/masters/billing", identity: "host-7")
                     try await billing.run { term in
                         try await runBilling(term: term.token)
-                        return .competeAgain
                     }
                 }
                 group.addTask {
-                    let limits = SharedConfiguration<Limits>(
-                        ensemble, at: "/config/limits")
-                    for try await revision in limits.updates { apply(revision.value) }
+                    // Request handlers read these properties without a request.
+                    show(limits.value.rate, billing.isLeader)
+                    try await serve()
                 }
                 // The first error cancels the other tasks and ends the service.
                 for try await _ in group {}
@@ -45,5 +45,7 @@ struct FirstService {
         try await Task.sleep(for: .seconds(600))
     }
 
-    static func apply(_ limits: Limits) {}
+    static func show(_ rate: Int, _ isLeader: Bool) {}
+
+    static func serve() async throws { try await Task.sleep(for: .seconds(600)) }
 }

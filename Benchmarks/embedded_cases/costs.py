@@ -31,7 +31,7 @@ def idle(service: Service) -> None:
         before, seconds = {pid: processor_seconds(pid) for pid in pids}, 3 if service.is_short else 20
         time.sleep(seconds)
         percent = [100 * (processor_seconds(pid) - before[pid]) / seconds for pid in pids]
-        service.tool("shell", "stat", "/masters/billing")
+        service.tool("shell", "stat", "/singletons/billing")
         service.wait_ready()
         megabytes = [int(process_status(pid, "VmRSS")) * 1024 / 1e6 for pid in pids]
     for name, share, size in zip(("first-service", *HOSTS), percent, megabytes, strict=True):

@@ -8,30 +8,31 @@ import Testing
 
 /// The examples of services on the pages "Server applications" and "Leader election", as they stand there.
 private struct ManualServices: Sendable {
-    struct Limits: Codable, ConfigurationValue {}
+    struct Limits: Codable, ConfigurationValue { var rate: Int }
 
     let servers: String
     let billing: @Sendable () async throws -> Void
+    var serve: @Sendable () async throws -> Void = { try await OneShot<Void>().wait() }
 
     func runBilling(term: FencingToken) async throws { try await billing() }
 
-    func apply(_ limits: Limits) {}
+    func show(_ rate: Int, _ isLeader: Bool) {}
 
     func elected() async throws {
         try await withEnsembleClient(connectingTo: servers, stopsOnSignal: true) { ensemble in
+            let limits = LiveConfiguration(
+                ensemble, at: "/config/limits", default: Limits(rate: 100))
+            let billing = Singleton(ensemble, at: "/singletons/billing")
             try await withThrowingTaskGroup { group in
                 group.addTask {
-                    let billing = MasterElection(
-                        ensemble, at: "/masters/billing", identity: "host-7")
                     try await billing.run { term in
                         try await runBilling(term: term.token)
-                        return .competeAgain
                     }
                 }
                 group.addTask {
-                    let limits = SharedConfiguration<Limits>(
-                        ensemble, at: "/config/limits")
-                    for try await revision in limits.updates { apply(revision.value) }
+                    // Request handlers read these properties without a request.
+                    show(limits.value.rate, billing.isLeader)
+                    try await serve()
                 }
                 // The first error cancels the other tasks and ends the service.
                 for try await _ in group {}
@@ -71,8 +72,8 @@ struct ManualServiceTests {
         for example in examples { #expect(source.contains(example.filter { !$0.isWhitespace }), "\(example)") }
     }
 
-    @Test("At a shutdown the next leader begins only after the last batch", arguments: ["masters", "singletons"])
-    func shutdown(folder: String) async throws {
+    @Test("At a shutdown the next leader begins only after the last batch", arguments: [true, false])
+    func shutdown(isWholeService: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (leads, isCancelled, mayEnd) = (OneShot<Void>(), OneShot<Void>(), OneShot<Void>())
             let services = ManualServices(servers: servers.connectString) {
@@ -82,12 +83,12 @@ struct ManualServiceTests {
                 await mayEnd.outcome()
                 throw CancellationError()
             }
-            let service = Task { try await folder == "masters" ? services.elected() : services.singleton() }
+            let service = Task { try await isWholeService ? services.elected() : services.singleton() }
             await leads.outcome()
             service.cancel()
             await isCancelled.outcome()
-            let next = MasterElection(try await servers.connect(), at: "/\(folder)/billing")
-            await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/\(folder)/billing")) {
+            let next = MasterElection(try await servers.connect(), at: "/singletons/billing")
+            await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/singletons/billing")) {
                 try await next.campaign(timeout: .milliseconds(300))
             }
             mayEnd.fire(())
@@ -96,13 +97,21 @@ struct ManualServiceTests {
         }
     }
 
-    @Test("An error of the leader's work ends the service with that error")
+    @Test("An error of the task that serves requests ends the service with that error, and the leader resigns")
     func failure() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let services = ManualServices(servers: servers.connectString) { throw Failure() }
-            await #expect(throws: Failure.self) { try await services.elected() }
-            let candidates = try await MasterElection(try await servers.connect(), at: "/masters/billing").candidates()
-            #expect(candidates.isEmpty)
+            let leads = OneShot<Void>()
+            var services = ManualServices(servers: servers.connectString) {
+                leads.fire(())
+                try await OneShot<Void>().wait()
+            }
+            services.serve = {
+                try await leads.wait()
+                throw Failure()
+            }
+            await #expect(throws: Failure.self) { [services] in try await services.elected() }
+            let election = MasterElection(try await servers.connect(), at: "/singletons/billing")
+            #expect(try await election.candidates().isEmpty)
         }
     }
 

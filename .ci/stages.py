@@ -16,9 +16,10 @@ TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platfo
                 "Benchmarks/{embedded,embedded_cases} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
+               "endings,old_followers,reconnections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py")
-SHELL = (".ci/{linter,packaged-tool,run,test} Tests/Fuzz/run Sources/Deployment/health-check "
+SHELL = (".ci/{linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
@@ -32,6 +33,7 @@ SWEEPS = {
     "--servers 1 --profile faults": 50,
     "--limits --profile faults": 50,
     "--moves": 10,
+    "--foreign": 50,
     "--profile expiries": 100,
     "--profile physics": 1000,
     "--specification --profile slow-disks": 500,
@@ -139,6 +141,9 @@ STAGES = [
         *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
         f"{INTEROP} INTEROP_SEEDS=$SEED INTEROP_SEED=$SEED Tests/Interop/run --jobs 3 frames cron referee",
     ], needs=["release"]),
+    Stage("unusual-machine", "deep", "all Swift tests as an ordinary user, with another umask, zone, locale and TMPDIR", [
+        ".ci/unusual-machine",
+    ], needs=["build"], limit_minutes=30),
     Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
         # Under the sanitizer, Swift's backtracer hangs after a crash.
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "

@@ -23,11 +23,11 @@ enum Counting {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         // A folder of dumps that cannot be removed harms nobody.
         defer { try? FileManager.default.removeItem(at: folder) }
-        let dump = folder.appending(path: "out").path()
+        let dump = folder.appending(path: "out").path
         var command = [CommandLine.arguments[0], "count"] + cases.map(\.name)
         if let valgrind = CallgrindOutput.valgrind {
             // Valgrind gives up on what the compiler writes for debuggers; the names of functions stay.
-            let bare = folder.appending(path: "program").path()
+            let bare = folder.appending(path: "program").path
             if (try? output(of: ["strip", "--strip-debug", "-o", bare, command[0]])) != nil { command[0] = bare }
             command =
                 [

@@ -31,7 +31,7 @@ private enum KeyNames {
     static let lengthLimit = 200
     static let keptLength = 128
 
-    private static let reserved: Set<String> = [
+    private static let reserved = [
         "applied", "assigner", "assignment", "changes", "claims", "clients", "commands", "control", "done", "entries",
         "handed-over", "history", "inboxes", "leases", "lock", "locks", "marks", "members", "online", "participants",
         "putters", "queue", "ready", "runners", "schedulers", "shares", "slots", "state", "taken", "takers",

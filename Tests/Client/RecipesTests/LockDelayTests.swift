@@ -121,11 +121,15 @@ struct LockDelayTests {
             let term = try await election.campaign()
             async let next = election.campaign()
             try await Live.waitUntil(2, contendAt: live.path + "/election", with: client)
+            // The hand-over leaves its record only if it passes another candidate.
+            let passed = Task { try await election.campaign() }
+            defer { passed.cancel() }
+            try await Live.waitUntil(3, contendAt: live.path + "/election", with: client)
             #expect(try await term.handOver(to: try await election.candidates()[1]))
             _ = try await next
-            for parent in ["/lock", "/election"] {
+            for (parent, count) in [("/lock", 2), ("/election", 3)] {
                 let names = try await client.children(of: live.path + parent).names
-                #expect(names.count == 2)
+                #expect(names.count == count)
                 for name in names {
                     #expect(try await client.acl(of: live.path + parent + "/" + name).acl == acl, "\(name)")
                 }

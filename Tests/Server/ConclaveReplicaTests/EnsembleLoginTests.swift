@@ -181,11 +181,10 @@ struct EnsembleLoginTests {
         let before = try scene.connect(to: owner.server, .again(session)).0
         for server in Scene.servers { scene.ring.stopDisk(server) }
         #expect(try scene.perform([.create("/1", flags: 1)], owner) == [])
-        let during = try scene.connect(to: owner.server, .again(session)).0
+        #expect(try scene.connect(to: owner.server, .again(session)).1 == session)
         if logsIn { #expect(try scene.perform(ClientRequest.login(on: before.id) + [.whoAmI], before) == [.ok, .ok]) }
         for server in Scene.servers { scene.ring.resumeDisk(server) }
         #expect(try scene.perform([], logsIn ? before : owner) == [.ok])
-        #expect(try scene.ring.welcome(during.id) == session)
         #expect((scene.ring.closed[owner.id] != nil) == logsIn)
     }
 }

@@ -28,7 +28,7 @@ struct LeaderDiscoveryTests {
         let two = leader.introduce(2)
         let three = leader.introduce(3)
         #expect(leader.actions() == [.saveAcceptedEpoch(1)])
-        let expected = QuorumPacket(.leaderInfo, zxid: zxid(1, 0), data: [0, 1, 0, 0, 1, 0, 0, 0, 100])
+        let expected = QuorumPacket(.leaderInfo, zxid: zxid(1, 0), data: [0, 1, 0, 0, 2, 0, 0, 0, 100])
         #expect(leader.packets(two) == [expected])
         #expect(leader.packets(three) == [expected])
         for link in [two, three] { leader.ackEpoch(link, current: 0, last: .zero) }
@@ -37,13 +37,13 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveCurrentEpoch(1)])
     }
 
-    @Test("LEADERINFO looks as captured, but for the byte which says that sessions are confirmed")
+    @Test("LEADERINFO looks as captured, but for the byte with the level of revalidation")
     func captured() throws {
         // Heartbeats would add their interval to the packet.
         var leader = try LeaderHarness() { $0.disableHeartbeatsAndLeases() }
         let two = leader.introduce(2)
         let packet = try #require(leader.packets(two).first)
-        let hex = "000000110000000100000000000000050001000001ffffffff"
+        let hex = "000000110000000100000000000000050001000002ffffffff"
         #expect(packet.bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined() == hex)
     }
 

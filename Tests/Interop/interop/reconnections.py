@@ -1,6 +1,7 @@
 """Curator and kazoo hold locks under enforced SASL, while their links fail at each step of a reconnection."""
 
 import contextlib
+import itertools
 import socket
 import struct
 import threading
@@ -84,7 +85,7 @@ class Outcome(typing.NamedTuple):
 def outcome(states, cut, taken):
     """`states`: the times at which the client began or ceased to trust its lock."""
     trusted = overlap = 0.0
-    for (begin, trusts), (end, _) in zip(states, states[1:]):
+    for (begin, trusts), (end, _) in itertools.pairwise(states):
         if trusts and begin > cut:
             trusted += end - begin
             overlap += max(0.0, end - max(begin, taken))

@@ -199,7 +199,7 @@ struct ResumeAfterLoginTests {
         for request in try ClientRequest.login(on: owner) { _ = try pair.leader.perform(request, on: owner) }
         pair.advance(milliseconds: 9_000)
         #expect(try pair.reattach(session).answer == session)
-        let moves = level == .plain || level == .confirmed && isRelayed
+        let moves = level < .beforeLogin && isRelayed
         #expect((pair.leader.closed[owner] != nil) == moves)
         let usesExtension = pair.calls.contains(
             .revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .beforeLogin))

@@ -7,20 +7,20 @@ import ConclaveWire
 enum ExtensionBeforeLogin: Sendable {
     /// The server that expires the session extends it without moving it, and only for a bounded time.
     case bounded
-    /// The leader is of an earlier release. It extends the session without moving it, but applies no bound.
+    /// The leader is Apache's or of an earlier release. It extends the session without moving it, but applies no bound.
     case byTouchAndSync
-    /// The session moves to the new connection at once, as on Apache's servers. A touch would prove nothing here: a
-    /// relay passes it on after the sync, and an Apache leader may answer the sync before it ends an expired session.
+    /// The session moves to the new connection at once, as on Apache's servers. A touch would prove nothing here,
+    /// because a relay passes it on only after the sync.
     case byMoving
 
     /// - Parameters:
     ///   - leader: on a learner, the level from its leader's ``LeaderInfo``.
     ///   - isRelayed: whether this server is an observer that learns from a follower.
     init(as role: ServingRole, leader: RevalidationLevel = .plain, isRelayed: Bool = false) {
-        switch role.isLearning ? leader : .beforeLogin {
-        case .beforeLogin: self = .bounded
-        case .confirmed: self = isRelayed ? .byMoving : .byTouchAndSync
-        case .plain: self = .byMoving
+        if !role.isLearning || leader == .beforeLogin {
+            self = .bounded
+        } else {
+            self = isRelayed ? .byMoving : .byTouchAndSync
         }
     }
 }

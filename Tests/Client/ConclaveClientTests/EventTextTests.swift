@@ -51,9 +51,29 @@ struct EventTextTests {
         #expect(text.hasPrefix(#"the value cannot be encoded: the field "rates"#) && !text.contains("ann\""), "\(text)")
     }
 
-    @Test("Any other error describes itself")
+    @Test("A client's error describes itself")
     func others() {
         let error = ZooKeeperError(.noNode, path: "/a", underlying: CancellationError())
         #expect(error.descriptionForEvents == error.description)
+    }
+
+    @Test("A user's error shows its written description or else its type and case, and never its properties")
+    func usersErrors() {
+        struct Localized: LocalizedError {
+            let card = "4711"
+            var errorDescription: String? { "declined" }
+        }
+        struct Described: Error, CustomStringConvertible {
+            let card = "4711"
+            var description: String { "expired" }
+        }
+        struct Plain: LocalizedError { let card = "4711" }
+        enum Payment: Error {
+            case refused(card: String)
+            case late
+        }
+        let errors: [any Error] = [Localized(), Described(), Plain(), Payment.refused(card: "4711"), Payment.late]
+        #expect(
+            errors.map(\.descriptionForEvents) == ["declined", "expired", "Plain", "Payment.refused", "Payment.late"])
     }
 }

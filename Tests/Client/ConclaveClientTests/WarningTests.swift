@@ -34,7 +34,26 @@ struct WarningLimiterTests {
         let limit = Limits.printedWarnings.value
         #expect((0...limit).compactMap { limiter.line(.warning, topic: $0, "\($0)", now: start) }.count == limit)
         let line = limiter.line(.error, topic: -1, "gone", now: start)
-        #expect(line == "conclave: error: gone (1 earlier line was left out)\n")
+        #expect(line == "conclave: error: gone\n")
+    }
+
+    @Test("The last new line of a topic is held back until the window ends, even if a repeat follows it")
+    func heldLine() {
+        var limiter = WarningLimiter()
+        for text in ["a", "b", "c", "d", "lasting", "a"] { _ = limiter.line(.warning, topic: 1, text, now: start) }
+        #expect(limiter.releaseTime == start.advanced(by: WarningLimiter.window))
+        let lines = limiter.releaseHeldLines()
+        #expect(lines == ["conclave: warning: lasting (delayed) (2 earlier lines were left out)\n"])
+        #expect(limiter.releaseTime == nil)
+    }
+
+    @Test("The lines that are held back stop at the limit, and the others are counted")
+    func heldLimit() {
+        var limiter = WarningLimiter()
+        let limit = Limits.printedWarnings.value
+        for topic in 0...2 * limit { _ = limiter.line(.warning, topic: topic, "\(topic)", now: start) }
+        let lines = limiter.releaseHeldLines()
+        #expect(lines.count == limit && lines.first?.hasSuffix("(1 earlier line was left out)\n") == true)
     }
 
     @Test("A long text is cut")
@@ -66,6 +85,23 @@ struct WarningLogTests {
             exit(0)
         }
         #expect(Self.lines(result).count { $0.contains("has changed the session timeout") } == 1)
+    }
+
+    @Test("A line that is held back appears when the window ends, although no other line follows")
+    func heldUntilWindowEnds() async throws {
+        let heard = OneShot<Void>()
+        let log = WarningLog(window: .milliseconds(200)) { if $0.contains("lasting") { heard.fire(()) } }
+        for text in ["a", "b", "c", "lasting"] { log.write(.warning, topic: 1, text) }
+        try await heard.wait()
+    }
+
+    @Test("A line that is held back appears when the process exits")
+    func heldUntilExit() async {
+        let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            for text in ["a", "b", "c", "lasting"] { WarningLog.standardError.write(.warning, topic: 1, text) }
+            exit(0)
+        }
+        #expect(Self.lines(result).last == "conclave: warning: lasting (delayed)")
     }
 
     @Test("An address at which no server answers is a warning long before the connect timeout")

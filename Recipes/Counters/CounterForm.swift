@@ -40,13 +40,13 @@ extension ValueCoding<Int64> {
 extension Int64: ConfigurationValue {
     /// Decodes 8 big-endian bytes, as Curator's `DistributedAtomicLong` writes them, or 4. Empty data means 0.
     ///
-    /// Decimal text is refused. Use `Int` for a number that people type.
+    /// Decimal text is refused. Use `Coded<Int>` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
         try DecimalText.refuse(bytes, as: "Int64")
         self = try ValueCoding.counter.value(bytes)
     }
 
-    /// Encodes the number as 8 big-endian bytes, followed by a zero byte if they would look like decimal text.
+    /// Encodes the number as 8 big-endian bytes, followed by the byte 0xFF if they would look like decimal text.
     public func configurationBytes() throws -> [UInt8] { DecimalText.marked(CounterBlock.encode(self)) }
 }
 
@@ -54,7 +54,7 @@ extension Int32: ConfigurationValue {
     /// Decodes 4 big-endian bytes, as Curator's `SharedCount` and `DistributedAtomicInteger` write them. Empty data
     /// means 0.
     ///
-    /// Decimal text is refused. Use `Int` for a number that people type.
+    /// Decimal text is refused. Use `Coded<Int>` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
         try DecimalText.refuse(bytes, as: "Int32")
         let bytes = DecimalText.unmarked(bytes)
@@ -62,7 +62,7 @@ extension Int32: ConfigurationValue {
         self = Int32(bitPattern: bytes.reduce(0) { $0 << 8 | UInt32($1) })
     }
 
-    /// Encodes the number as 4 big-endian bytes, followed by a zero byte if they would look like decimal text.
+    /// Encodes the number as 4 big-endian bytes, followed by the byte 0xFF if they would look like decimal text.
     public func configurationBytes() throws -> [UInt8] {
         DecimalText.marked((0..<4).map { UInt8(truncatingIfNeeded: self >> Int32(24 - 8 * $0)) })
     }

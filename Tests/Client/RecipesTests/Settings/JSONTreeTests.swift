@@ -126,12 +126,15 @@ struct JSONTreeTests {
 
     @Test(
         "Decimal text of any length is refused as a binary integer",
-        arguments: ["7", "100", "1000", "-100", "100\n", " 10 ", "1.50", "1e10", "10485760", "100,000\n", "123456789"])
+        arguments: [
+            "7", "100", "1000", "-100", "100\n", " 10 ", "1.50", "1e10", "10485760", "100,000\n", "123456789",
+            "10ms", "100%", "\"10\"", "0x10", "-5ms", "10s\n", "1 000 00",
+        ])
     func decimalText(text: String) {
         let bytes = Array(text.utf8)
         let node = CachedNode(path: "/n", bytes: bytes, stat: .fresh)
         let error = #expect(throws: InvalidConfiguration.self) { try Int32(configurationBytes: bytes) }
-        #expect(error?.description.contains("decimal text") == true)
+        #expect(error?.description.contains("use Coded<Int>") == true)
         #expect(throws: InvalidConfiguration.self) { try Int64(configurationBytes: bytes) }
         #expect(throws: InvalidConfiguration.self) { try Coded<Int64>(configurationBytes: bytes) }
         #expect(throws: InvalidConfiguration.self) { try node.value(as: Int32.self) }
@@ -140,7 +143,7 @@ struct JSONTreeTests {
     @Test("Every integer reads back and begins with its big-endian bytes, even if those look like text")
     func fuzzedIntegers() throws {
         var random = SeededRandom(seed: 67)
-        let alphabet: [UInt8] = Array("0123456789-+.e \n".utf8) + [0, 0xFF]
+        let alphabet: [UInt8] = Array("0123456789-+.e \n\"m%".utf8) + [0, 0xFF]
         for _ in 0..<3_000 {
             let bytes: [UInt8] = (0..<8).map { _ in alphabet.randomElement(using: &random) ?? 0 }
             let wide = Int64(bitPattern: bytes.reduce(0) { $0 << 8 | UInt64($1) })
@@ -152,5 +155,17 @@ struct JSONTreeTests {
             #expect(CounterForm.decode(bytes)?.number == wide && CounterForm.decode(long)?.number == wide)
         }
         #expect(try Int32(1_000).configurationBytes() == [0, 0, 3, 0xE8])
+    }
+
+    @Test("A C string is not mistaken for a marked integer", arguments: ["1000\0", "12345678\0"])
+    func terminatedText(text: String) {
+        #expect(throws: InvalidConfiguration.self) { try Int32(configurationBytes: Array(text.utf8)) }
+        #expect(throws: InvalidConfiguration.self) { try Int64(configurationBytes: Array(text.utf8)) }
+    }
+
+    @Test("Round numbers whose first byte is a digit are stored without a mark")
+    func roundNumbers() throws {
+        #expect(try Int32(768 << 20).configurationBytes() == [0x30, 0, 0, 0])
+        #expect(try Int32(825_241_648).configurationBytes() == Array("1000".utf8) + [0xFF])
     }
 }

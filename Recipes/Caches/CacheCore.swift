@@ -18,6 +18,7 @@ final class CacheCore: Sendable {
     private struct State {
         var nodes: [NodeName: CachedNode] = [:]
         var status = CacheStatus.filling
+        var hasBeenCurrent = false
         var subscribers: [UInt64: Subscriber] = [:]
         var nextSubscriber: UInt64 = 0
     }
@@ -60,10 +61,14 @@ final class CacheCore: Sendable {
                 throw expiry.error(at: self.path, on: self.sessions)
             }
         }
-        if case .ended(let error) = status { throw error ?? ZooKeeperError(.closed, path: path) }
+        guard case .ended(let error) = status, !state.withLock({ $0.hasBeenCurrent }) else { return }
+        throw error ?? ZooKeeperError(.closed, path: path)
     }
 
     // MARK: - Writing
+
+    /// Makes ``waitUntilFilled(timeout:)`` throw until the initial load completes, without ending the cache.
+    func failWaiters(_ error: ZooKeeperError) { filled.fire(.ended(error)) }
 
     /// Applies changes from the ``CacheMachine`` to the content, and passes them to all subscribers.
     func apply(_ changes: [CacheChange]) {
@@ -74,7 +79,9 @@ final class CacheCore: Sendable {
                 switch change {
                 case .added(let node), .changed(let node): state.nodes[NodeName(node.path)] = node
                 case .removed(let node): state.nodes[NodeName(node.path)] = nil
-                case .status(let status): state.status = status
+                case .status(let status):
+                    state.status = status
+                    if status == .current { state.hasBeenCurrent = true }
                 }
             }
             var wakeUps: [OneShot<Void>] = []

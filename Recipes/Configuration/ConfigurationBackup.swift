@@ -21,7 +21,7 @@ final class ConfigurationBackup: Sendable {
 
     private enum Job {
         case write(Content)
-        case remove
+        case setAside(warns: Bool)
     }
 
     private struct State {
@@ -51,29 +51,36 @@ final class ConfigurationBackup: Sendable {
     /// Reads the backup file; returns `nil` if it is missing, unreadable or corrupt.
     func load() -> Content? {
         do throws(DiskError) {
-            var disk = FileDisk()
-            guard try disk.exists(file) else { return nil }
-            let open = try disk.open(file)
-            defer { disk.close(open) }
-            let size = try disk.size(of: open)
-            var bytes: [UInt8] = []
-            guard size <= Self.sizeLimit else {
-                throw DiskError(.full, path: file, message: "the backup exceeds the size limit")
-            }
-            _ = try disk.read(open, at: 0, count: Int(size), into: &bytes)
-            if let content = Self.decode(bytes) { return content }
-            throw DiskError(.notFound, path: file, message: "incomplete or corrupt backup")
+            return try read()
         } catch {
             fail(error, "the backup file is ignored")
             return nil
         }
     }
 
+    private func read() throws(DiskError) -> Content? {
+        var disk = FileDisk()
+        guard try disk.exists(file) else { return nil }
+        let open = try disk.open(file)
+        defer { disk.close(open) }
+        let size = try disk.size(of: open)
+        var bytes: [UInt8] = []
+        guard size <= Self.sizeLimit else {
+            throw DiskError(.full, path: file, message: "the backup exceeds the size limit")
+        }
+        _ = try disk.read(open, at: 0, count: Int(size), into: &bytes)
+        if let content = Self.decode(bytes) { return content }
+        throw DiskError(.notFound, path: file, message: "incomplete or corrupt backup")
+    }
+
     /// Writes a revision in the background. It is skipped if a newer revision arrives before the write begins.
     func save(_ content: Content) { start(.write(content)) }
 
-    /// Removes the file in the background, unless a revision arrives first.
-    func remove() { start(.remove) }
+    /// Renames the file to end in `.deleted`, in the background and unless a revision arrives first. A file that is not
+    /// a valid backup is left alone.
+    ///
+    /// - Parameter warns: whether renaming the file is reported.
+    func setAside(warns: Bool) { start(.setAside(warns: warns)) }
 
     private func start(_ job: Job) {
         state.withLock { state in
@@ -100,31 +107,52 @@ final class ConfigurationBackup: Sendable {
             var disk = FileDisk()
             switch job {
             case .write(let content): try write(content, to: &disk)
-            case .remove:
-                guard try disk.exists(file) else { return }
-                try disk.remove(file)
+            case .setAside(let warns):
+                guard try moveAside(on: &disk) else { return }
+                if warns {
+                    sessions.session.report(
+                        InvalidConfiguration("the node holds no value; check the path and the ensemble"),
+                        of: "configuration", at: path,
+                        "the default is used, and the backup file is renamed to \(file).deleted")
+                }
             }
             let slash = file.utf8.lastIndex(of: UInt8(ascii: "/"))
             try disk.synchronizeDirectory(slash.map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ".")
             state.withLock { $0.problem = nil }
         } catch {
-            fail(error, "the backup file is out of date")
+            // The report names the backup file and not the temporary file, so that a lasting fault has one text.
+            fail(DiskError(error.reason, path: file, message: error.message), "the backup file is out of date")
+        }
+    }
+
+    /// Returns whether there was a backup to rename.
+    private func moveAside(on disk: inout FileDisk) throws(DiskError) -> Bool {
+        // Loading has already reported a file that is not a backup.
+        guard (try? read()) != nil else { return false }
+        do throws(DiskError) {
+            try disk.rename(file, to: file + ".deleted")
+            return true
+        } catch {
+            // Another process may have renamed the file in the meantime.
+            guard error.reason == .notFound else { throw error }
+            return false
         }
     }
 
     private func write(_ content: Content, to disk: inout FileDisk) throws(DiskError) {
-        let new = file + ".new"
-        if try disk.exists(new) { try disk.remove(new) }
+        // The name is unique, because the old and the new process share the file during a restart.
+        let new = file + ".new-" + String(UInt64.random(in: .min ... .max), radix: 16)
         let open = try disk.create(new)
+        defer { disk.close(open) }
         do throws(DiskError) {
             try disk.write(open, Self.encode(content).span, at: 0)
             try disk.synchronize(open)
-            disk.close(open)
+            try disk.rename(new, to: file)
         } catch {
-            disk.close(open)
+            // The first error is the one to report.
+            try? disk.remove(new)
             throw error
         }
-        try disk.rename(new, to: file)
     }
 
     private func fail(_ error: DiskError, _ consequence: String) {

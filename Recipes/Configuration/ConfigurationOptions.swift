@@ -23,7 +23,7 @@ public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
     /// The file in which to store the newest valid revision; `nil` for none. ``SharedConfiguration/lastKnownGood``
     /// returns the stored revision until one has been read from a server.
     ///
-    /// No other process and no other value may use the same file.
+    /// No other value may use the same file. Two processes may share it, as they do during a restart.
     public var backupFile: String?
     /// A check that throws for an invalid value. Publishing such a value fails with that error, and readers treat it
     /// like data that cannot be decoded.

@@ -74,7 +74,13 @@ public struct ConfigurationSet: Sendable {
             let current = try await current()
             var draft = ConfigurationDraft(content: current?.content ?? [:])
             try change(&draft)
-            if let new = try await publish(draft.content, over: current) { return new }
+            guard let new = try await publish(draft.content, over: current) else { continue }
+            for (key, error) in draft.losses.sorted(by: { $0.key < $1.key }) {
+                client.report(
+                    error, of: "configuration", at: path,
+                    "version \(new.number) replaces the key \(key.text) entirely, which drops stored fields")
+            }
+            return new
         }
     }
 

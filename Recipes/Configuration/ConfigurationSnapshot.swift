@@ -42,6 +42,8 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
 /// An editable version of a ``ConfigurationSet`` that has not been published yet.
 public struct ConfigurationDraft: Sendable {
     var content: [NodeName: [UInt8]]
+    /// The keys whose stored JSON fields `set` has dropped, each with the reason why the stored value did not decode.
+    var losses: [NodeName: any Error] = [:]
 
     /// The values as bytes, by key; see ``ConfigurationSnapshot/values``.
     public var values: [String: [UInt8]] {
@@ -55,7 +57,8 @@ public struct ConfigurationDraft: Sendable {
     /// Sets one value.
     ///
     /// If the key holds a value of this type, JSON fields that the type does not know are kept, as in
-    /// ``SharedConfiguration/update(_:)``. To drop them, remove the key first.
+    /// ``SharedConfiguration/update(_:)``. To drop them, remove the key first. A stored value that does not decode as
+    /// this type is replaced entirely, and publishing the draft reports a warning if that drops JSON fields.
     public mutating func set<Value: ConfigurationValue>(_ key: String, to value: Value) throws {
         try set(key, to: value, coding: .configuration)
     }
@@ -67,11 +70,20 @@ public struct ConfigurationDraft: Sendable {
     }
 
     private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
-        // Data that does not decode belongs to another type, which the caller is replacing.
-        if let stored = content[NodeName(key)], let old = try? coding.value(stored) {
-            content[NodeName(key)] = try coding.encode(value, replacing: old, storedAs: stored, in: "the key \(key)")
-        } else {
-            content[NodeName(key)] = try coding.bytes(value)
+        let name = NodeName(key)
+        guard let stored = content[name] else {
+            content[name] = try coding.bytes(value)
+            return
+        }
+        switch Result(catching: { try coding.value(stored) }) {
+        case .success(let old):
+            content[name] = try coding.encode(value, replacing: old, storedAs: stored, in: "the key \(key)")
+        case .failure(let error):
+            // The data may be a newer version of this type, or another type whose fields would not belong here.
+            let bytes = try coding.bytes(value)
+            content[name] = bytes
+            guard let before = JSONTree(stored), let after = JSONTree(bytes), case .object = after else { return }
+            if UnknownFields.exist(in: before, known: after) { losses[name] = error }
         }
     }
 

@@ -17,8 +17,10 @@ import Synchronization
 /// - **Guarantee**: the value may be slightly old, but never goes back to an older revision. A change arrives within
 ///   one round trip of the server's notification. Revisions in between may be skipped.
 /// - **Session loss**: ``value`` stays. With an `EnsembleClient`, the setting catches up on the next session.
+/// - **Access control**: while the client may not read the node, ``value`` stays and the setting warns and retries. The
+///   server sends no notification in that time, so noticing the refusal or a missed change can take 30 s.
 /// - **Closing**: the setting stops following on ``close()``, or when its last reference is released.
-/// - **Cost**: the same as a ``NodeCache``. Reading takes a lock and sends no request.
+/// - **Cost**: the same as a ``NodeCache``, and one read every 30 s. Reading takes a lock and sends no request.
 public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// A handle for the same node, with which to publish, roll back or subscribe.
     ///
@@ -34,7 +36,8 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - client: the session that reads and publishes.
     ///   - path: the node; it need not exist.
     ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
-    ///   - options: history, backup file and validation. The backup file is removed when the node is deleted.
+    ///   - options: history, backup file and validation. If the node is missing, the backup file is renamed to
+    ///     end in `.deleted`.
     ///   - acl: the access control list of the nodes that publishing creates.
     public init(
         _ client: any SessionSource, at path: String, default fallback: Value,
@@ -49,7 +52,7 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
         }
         shared = SharedConfiguration(
             client, at: path, options: .init(historyLimit: options.historyLimit, validation: options.validation),
-            acl: acl, coding: coding)
+            acl: acl, coding: coding, hasDefault: true)
         let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
         self.follower = follower
         task = Task.detached(executorPreference: client.runtime.executor) { await follower.run() }
@@ -70,7 +73,8 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Waits until the node has been read for the first time, even if it is missing or invalid.
     ///
-    /// If the call throws, ``value`` is still usable. After a timeout or a cancellation, the setting keeps following.
+    /// If the call throws, ``value`` is still usable. After a timeout, a cancellation or `noAuth`, the setting keeps
+    /// trying.
     ///
     /// - Throws: `deadlineExceeded`, `cancelled`, or the error that keeps the setting from following, such as `noAuth`.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
@@ -78,7 +82,8 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     }
 
     /// Changes the stored value, or the default if nothing is stored, and publishes the result. Fields that this type
-    /// does not know are kept; see ``SharedConfiguration/update(_:)``.
+    /// does not know are kept; see ``SharedConfiguration/update(_:)``. A field that the stored value lacks is written
+    /// only if the change alters it. If nothing is stored, the whole value is written.
     ///
     /// ``value`` changes when the server's notification arrives, which may be just after this call has returned.
     @discardableResult

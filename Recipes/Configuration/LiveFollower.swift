@@ -14,6 +14,8 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
 
     private let shared: SharedConfiguration<Value>
     private let backup: ConfigurationBackup?
+    /// Whether this process has seen data in the node. If it has not, a missing node may be a mistake in the path.
+    private let hasSeenData = Atomic(false)
 
     init(_ shared: SharedConfiguration<Value>, default fallback: Value, backupFile: String?) {
         self.shared = shared
@@ -27,7 +29,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
 
     /// Follows the node until the task is cancelled or the cache ends.
     func run() async {
-        let cache = NodeCache(shared.sessions, at: shared.path)
+        let cache = NodeCache(shared.sessions, at: shared.path, onRefusal: { [progress] in progress.failWaiters($0) })
         var failure: ZooKeeperError?
         var last: Stat?
         do throws(ZooKeeperError) {
@@ -57,6 +59,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
     private func take(_ cached: CachedNode, isRecreated: Bool) {
         let node = NodeData(data: cached.bytes, stat: cached.stat)
         guard !shared.isVacant(node), !shared.isPlaceholder(node) else { return returnToDefault() }
+        hasSeenData.store(true, ordering: .relaxed)
         do {
             let new = try shared.revision(of: node.bytes, stat: node.stat)
             backup?.save(.init(new, bytes: node.bytes))
@@ -70,7 +73,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
     }
 
     private func returnToDefault() {
-        backup?.remove()
+        backup?.setAside(warns: !hasSeenData.load(ordering: .relaxed))
         adopt(nil)
     }
 

@@ -41,6 +41,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     let acl: [ACL]
     let options: ConfigurationOptions<Value>
     private let coding: ValueCoding<Value>
+    /// Whether this is the handle of a live setting, whose coding completes stored values from a default.
+    private let hasDefault: Bool
     var client: ZooKeeperClient { sessions.session }
     /// The last known good revision and the session that saw it. The session is `nil` for a revision from the backup
     /// file.
@@ -63,13 +65,14 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     init(
         _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value>, acl: [ACL],
-        coding: ValueCoding<Value>
+        coding: ValueCoding<Value>, hasDefault: Bool = false
     ) {
         sessions = client
         self.path = path
         self.acl = acl
         self.options = options
         self.coding = coding
+        self.hasDefault = hasDefault
         backup = options.backupFile.map { ConfigurationBackup(file: $0, of: path, client) }
         known = Mutex(nil)
         if let saved = backup.flatMap(revision(in:)) { known.withLock { $0 = (saved, nil) } }
@@ -174,7 +177,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 let new = try change(current?.revision.value)
                 guard let (old, stored) = current else { return try await publish(new, expecting: .nothing) }
                 try options.validation?(new)
-                let bytes = try coding.encode(new, replacing: old.value, storedAs: stored, in: path)
+                var bytes = try coding.encode(new, replacing: old.value, storedAs: stored, in: path)
+                if hasDefault { bytes = try coding.withoutDefaults(bytes, replacing: old.value, storedAs: stored) }
                 return try await publish(new, as: bytes, expecting: .version(old.version))
             } catch let error as ZooKeeperError
                 where error.path == path

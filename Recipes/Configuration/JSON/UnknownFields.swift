@@ -4,6 +4,25 @@
 /// *new* JSON of the changed value. A field is unknown if the stored tree has it and the known tree does not. A field
 /// that the change removed, such as an entry of a dictionary, is in the known tree, and so it stays removed.
 enum UnknownFields {
+    /// An entry of a dictionary whose keys are neither `String` nor `Int`. `Codable` writes such a dictionary as a list
+    /// of alternating keys and values, in an arbitrary order.
+    private struct Entry {
+        let key: JSONTree
+        let value: JSONTree
+
+        /// Returns `nil` unless distinct keys alternate with values of another form, unlike the elements of a list.
+        static func all(in list: [JSONTree]) -> [Entry]? {
+            guard list.count.isMultiple(of: 2) else { return nil }
+            let entries = stride(from: 0, to: list.count, by: 2).map { Entry(key: list[$0], value: list[$0 + 1]) }
+            let alternates = entries.allSatisfy { $0.key.canBeKey && !$0.value.canBeKey }
+            return alternates && Set(entries.map(\.key)).count == entries.count ? entries : nil
+        }
+    }
+
+    private static let refusal = InvalidConfiguration(
+        "the elements of a stored list have fields that this type does not know, and after the change it is "
+            + "unclear to which elements they belong; change the list with a version that knows all its fields")
+
     /// Returns the new tree with the stored tree's unknown fields. Unchanged values keep their stored spelling.
     ///
     /// - Throws: if a list has changed so that the unknown fields of its elements cannot be placed.
@@ -20,6 +39,9 @@ enum UnknownFields {
             return .object(merged)
         case _ where known == new: return stored
         case (.array(let all), .array(let before), .array(let after)) where exist(in: stored, known: known):
+            if let known = Entry.all(in: before), let new = Entry.all(in: after) {
+                return .array(try mergeEntries(stored: Entry.all(in: all) ?? [], known: known, new: new))
+            }
             return .array(try merge(stored: all, known: before, new: after))
         default: return new
         }
@@ -30,29 +52,55 @@ enum UnknownFields {
         !stored.fieldPaths.isSubset(of: known.fieldPaths)
     }
 
-    /// Merges a list. An element is recognised if it is unchanged, or else by its string fields, such as a name.
+    /// Merges the entries of a dictionary by their keys, and returns them as a list.
+    private static func mergeEntries(
+        stored: [Entry], known: [Entry], new: [Entry]
+    ) throws(InvalidConfiguration) -> [JSONTree] {
+        let sources = Dictionary(grouping: stored) { $0.key.caseless }
+        let before = Dictionary(grouping: known) { $0.key }
+        var merged: [JSONTree] = []
+        for entry in new {
+            var value = entry.value
+            if let old = before[entry.key]?.first {
+                // A UUID is encoded in capitals, however it was stored.
+                let similar = sources[entry.key.caseless] ?? []
+                guard let origin = similar.count == 1 ? similar.first : similar.first(where: { $0.key == entry.key })
+                else { throw refusal }
+                value = try merge(stored: origin.value, known: old.value, new: value)
+            }
+            merged += [entry.key, value]
+        }
+        return merged
+    }
+
+    /// Merges a list. An element is recognised if it is unchanged, or else by its string fields, such as a name, if
+    /// no other element has the same string fields before or after the change.
     private static func merge(
         stored: [JSONTree], known: [JSONTree], new: [JSONTree]
     ) throws(InvalidConfiguration) -> [JSONTree] {
-        let refusal = InvalidConfiguration(
-            "the elements of a stored list have fields that this type does not know, and after the change it is "
-                + "unclear to which elements they belong; change the list with a version that knows all its fields")
         guard let stored = arrange(stored, like: known) else { throw refusal }
         var merged = new
         var (before, after) = (Set(known.indices), Set(new.indices))
-        for isExact in [true, false] {
-            let sources = Dictionary(grouping: before.sorted()) { isExact ? known[$0] : known[$0].label }
-            for (key, targets) in Dictionary(grouping: after.sorted(), by: { isExact ? new[$0] : new[$0].label }) {
-                guard let origins = sources[key] else { continue }
-                let areAlike = origins.allSatisfy { stored[$0] == stored[origins[0]] }
-                guard isExact ? areAlike || origins.count <= targets.count : origins.count == 1 && targets.count == 1
-                else { throw refusal }
-                for (origin, target) in zip(origins, targets) {
-                    merged[target] = try merge(stored: stored[origin], known: known[origin], new: new[target])
-                    before.remove(origin)
-                    after.remove(target)
-                }
+        let equals = Dictionary(grouping: known.indices) { known[$0] }
+        for (element, targets) in Dictionary(grouping: new.indices, by: { new[$0] }) {
+            guard let origins = equals[element] else { continue }
+            let areAlike = origins.allSatisfy { stored[$0] == stored[origins[0]] }
+            guard areAlike || origins.count <= targets.count else { throw refusal }
+            for (origin, target) in zip(origins, targets) {
+                merged[target] = try merge(stored: stored[origin], known: element, new: element)
+                before.remove(origin)
+                after.remove(target)
             }
+        }
+        let namesakes = Dictionary(grouping: known.indices) { known[$0].label }
+        for (label, targets) in Dictionary(grouping: new.indices, by: { new[$0].label }) {
+            guard case .object(let fields) = label, !fields.isEmpty, targets.count == 1, after.contains(targets[0]),
+                let origins = namesakes[label], origins.count == 1
+            else { continue }
+            let (origin, target) = (origins[0], targets[0])
+            merged[target] = try merge(stored: stored[origin], known: known[origin], new: new[target])
+            before.remove(origin)
+            after.remove(target)
         }
         // If elements have both gone and come, a new element may be an edited one, which would lose its fields.
         guard after.isEmpty || !before.contains(where: { exist(in: stored[$0], known: known[$0]) }) else {
@@ -101,6 +149,23 @@ extension JSONTree {
         }
         visit(self, at: [])
         return paths
+    }
+
+    /// Whether the tree has the form of a dictionary's key: a string, a number or the case of an enum.
+    fileprivate var canBeKey: Bool {
+        switch self {
+        case .literal, .string: return self != .null
+        case .array: return false
+        case .object(let members):
+            guard members.count == 1, case .object? = members.values.first else { return false }
+            return true
+        }
+    }
+
+    /// A form of a string in which capital and small letters are equal.
+    fileprivate var caseless: JSONTree {
+        guard case .string(let text) = self else { return self }
+        return .string(text.map { $0 | 0x20 })
     }
 
     /// The string fields of an object, which identify it in a list.
@@ -158,7 +223,7 @@ extension ValueCoding {
             throw refusal(error.description)
         }
         if merged == changed { return newBytes }
-        // A type can read a field that it never writes, such as a former name. Keeping that field could undo the change.
+        // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
         let result = merged.bytes
         if JSONTree(try bytes(value(result)))?.unordered == changed.unordered { return result }
         guard UnknownFields.exist(in: original, known: known) else { return newBytes }

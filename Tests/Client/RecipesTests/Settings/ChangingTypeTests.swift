@@ -102,6 +102,40 @@ struct ChangingTypeTests {
         #expect(error?.description.hasPrefix("/n is not updated") == true)
     }
 
+    @Test(
+        "An update is refused if only a missing or shared label links a new element to a removed one",
+        arguments: ["", #""kind":"user","#])
+    func weakLabels(label: String) {
+        struct Rule: Codable {
+            var kind: String?
+            var id: Int
+        }
+        let stored = #"[{\#(label)"id":1,"admin":true},{\#(label)"id":2,"admin":false}]"#
+        #expect(throws: InvalidConfiguration.self) {
+            try Self.update(stored, as: [Rule].self) { $0 = [$0[1], Rule(kind: $0[0].kind, id: 3)] }
+        }
+    }
+
+    @Test("Unknown fields stay with their key in a dictionary that is encoded as a list")
+    func flatDictionaries() throws {
+        enum Named: String, Codable { case gold, free }
+        enum Plain: Codable { case gold, free }
+        struct Plan: Codable { var id: Int }
+        func check<Key: Codable & Hashable & Sendable>(_ gold: Key, _ free: Key, as keys: (String, String)) throws {
+            let stored = #"[\#(keys.0),{"id":1,"x":"G"},\#(keys.1),{"id":2,"x":"F"}]"#
+            let (first, second) = (keys.0 + #",{"id":2,"x":"G"}"#, keys.1 + #",{"id":1,"x":"F"}"#)
+            for _ in 0..<20 {
+                let result = try Self.update(stored, as: [Key: Plan].self) {
+                    $0[gold] = Plan(id: 2)
+                    $0[free] = Plan(id: 1)
+                }
+                #expect(result == "[\(first),\(second)]" || result == "[\(second),\(first)]")
+            }
+        }
+        try check(Named.gold, Named.free, as: (#""gold""#, #""free""#))
+        try check(Plain.gold, Plain.free, as: (#"{"gold":{}}"#, #"{"free":{}}"#))
+    }
+
     @Test("An update is refused if a field that the type only reads would undo it")
     func formerName() throws {
         struct Renamed: Codable {

@@ -95,7 +95,7 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A live setting starts from the stored bytes in its backup file, which a deletion removes")
+    @Test("A live setting starts from the stored bytes in its backup file, which a deletion sets aside")
     func backup() async throws {
         try await Self.run { scene in
             try await scene.write(#"{"burst":50,"rate":5}"#)
@@ -117,6 +117,98 @@ struct LiveSettingTests {
             try await restarted.ready()
             await restarted.close()
             #expect(restarted.value == New() && !FileManager.default.fileExists(atPath: scene.file))
+            #expect(FileManager.default.fileExists(atPath: scene.file + ".deleted"))
+            #expect(scene.warnings.count { $0.reason?.contains(".deleted") == true } == 1)
+        }
+    }
+
+    @Test("A live setting that sees the deletion sets its backup file aside without a warning")
+    func backupAfterDeletion() async throws {
+        try await Self.run { scene in
+            try await scene.write(#"{"rate":5}"#)
+            let setting = LiveConfiguration(
+                scene.client, at: scene.path, default: Old(), options: .init(backupFile: scene.file))
+            try await scene.until { FileManager.default.fileExists(atPath: scene.file) }
+            try await scene.client.deleteSubtree(scene.path)
+            try await scene.until { setting.revision == nil }
+            await setting.close()
+            #expect(FileManager.default.fileExists(atPath: scene.file + ".deleted") && scene.warnings.isEmpty)
+        }
+    }
+
+    @Test("A live setting without a node leaves a file alone that is not a backup")
+    func foreignFile() async throws {
+        try await Self.run { scene in
+            try Data("notes".utf8).write(to: URL(filePath: scene.file))
+            let setting = LiveConfiguration(
+                scene.client, at: scene.path, default: Old(), options: .init(backupFile: scene.file))
+            try await setting.ready()
+            await setting.close()
+            #expect(FileManager.default.contents(atPath: scene.file) == Data("notes".utf8))
+        }
+    }
+
+    @Test("Two writers of one backup file do not disturb each other, and leave no temporary file")
+    func sharedFile() async throws {
+        try await Self.run { scene in
+            let backups = (0..<2).map { _ in ConfigurationBackup(file: scene.file, of: scene.path, scene.client) }
+            let content = ConfigurationBackup.Content(version: 1, zxid: .zero, writtenMilliseconds: 0, bytes: [1])
+            for _ in 0..<20 {
+                for backup in backups { backup.save(content) }
+                for backup in backups { await backup.waitUntilWritten() }
+            }
+            let folder = URL(filePath: scene.file).deletingLastPathComponent().path
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+            #expect(names == ["backup"])
+            #expect(backups[0].load() == content && scene.warnings.isEmpty)
+        }
+    }
+
+    @Test("A live update stores none of the writer's defaults, and stores null for a field that it clears")
+    func defaultsStayOut() async throws {
+        struct Pool: Codable { var size = 4, idle = 60 }
+        struct Settings: Codable, ConfigurationValue {
+            var timeout = 30
+            var proxy: String?
+            var pool = Pool()
+            var tenants = ["free": Pool()]
+        }
+        try await Self.run { scene in
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: Settings())
+            try await scene.write(#"{"proxy":"p"}"#)
+            try await setting.update { $0.proxy = nil }
+            #expect(try await scene.stored() == #"{"proxy":null}"#)
+            try await setting.update { $0.pool.size = 8 }
+            #expect(try await scene.stored() == #"{"pool":{"size":8},"proxy":null}"#)
+            try await scene.write("{}")
+            try await setting.update { $0.tenants["gold"] = Pool() }
+            let pool = #"{"idle":60,"size":4}"#
+            #expect(try await scene.stored() == #"{"tenants":{"free":\#(pool),"gold":\#(pool)}}"#)
+        }
+    }
+
+    @Test("The first live update stores the whole value, so that a reader without a default can decode it")
+    func firstUpdate() async throws {
+        try await Self.run { scene in
+            try await LiveConfiguration(scene.client, at: scene.path, default: New()).update { $0.rate = 2 }
+            #expect(try await scene.stored() == #"{"burst":10,"rate":2}"#)
+        }
+    }
+
+    @Test("A set warns when a draft drops the fields of a stored value that does not decode")
+    func draftLoss() async throws {
+        try await Self.run { scene in
+            let set = ConfigurationSet(scene.client, at: scene.path)
+            try await set.update {
+                try $0.set("lossy", to: #"{"rate":"fast","burst":7}"#)
+                try $0.set("repaired", to: #"{"rate":"fast"}"#)
+            }
+            let snapshot = try await set.update {
+                try $0.set("lossy", to: Old())
+                try $0.set("repaired", to: Old())
+            }
+            #expect(snapshot.values["lossy"] == Array(#"{"rate":1}"#.utf8))
+            #expect(scene.warnings.map { $0.reason?.contains("the key lossy") } == [true])
         }
     }
 

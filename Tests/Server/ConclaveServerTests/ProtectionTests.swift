@@ -74,7 +74,7 @@ final class ProtectionTests {
     func misspellings() {
         for key in Self.protectingKeys {
             for slip in Self.slips(of: key.name) + ["zookeper." + key.name] {
-                #expect(NearMiss.key(meantBy: slip)?.name == key.name, "\(slip)")
+                #expect(NearMiss.match(slip)?.key.name == key.name, "\(slip)")
             }
         }
     }
@@ -127,6 +127,10 @@ final class ProtectionTests {
             "snapCount=100 audit.enable=true", "4lw.commands.whitelist=stat,\\\naudit.enable=true", "enforce.auth=true",
             "openNodes=refuse", "sslQuorumEnabled=true", "quorum.auth.enabled=true", "requireClientSASLAuth=true",
             "zookeeper.sslQuorum=yes", "zookeeper.secureClientPort=2281 # TLS", "CONCLAVE_CFG_AUDIT_ENABLE=true",
+            "export enforce.auth.enable=true", "export ENFORCE_AUTH_ENABLED=true", "- enforce.auth.enabled: true",
+            "export CONCLAVE_CFG_ENFORCE_AUTH_ENABLED=\"true\"", "snapCount=100 audit.enable: true",
+            "enforce.auth.active=true",
+            "4lw.commands.whitelist=srvr,\\\nenforce.auth.enabled true",
         ])
     func hiddenSettings(line: String) throws {
         #expect(try refusal(line: line)?.hasPrefix(folder.path + "/zoo.cfg:2: ") == true)
@@ -138,7 +142,10 @@ final class ProtectionTests {
             ("CONCLAVE_AUDIT_ENABLE", "true"), ("conclave_cfg_audit_enable", "true"), ("CONCLAVE_OPEN_NODES", "refuse"),
             ("CONCLAVE_CFG_OPEN_NODES", "refuse"), ("CONCLAVE_CGF_ENFORCE_AUTH_ENABLED", "true"),
             ("JVMFLAGS", "\u{2013}Dzookeeper.audit.enable=true"), ("JVMFLAGS", "-D zookeeper.audit.enable=true"),
-            ("JVMFLAGS", "-Dzk.audit.enable=true"),
+            ("JVMFLAGS", "-Dzk.audit.enable=true"), ("CONCLAVE_ENFORCE_AUTH_ENABLE", "true"),
+            ("CONCLAVE_ENFORCE_AUTH", "true"), ("CONCLAVE_AUDIT_ENABLED", "true"), ("CONCLAVE_ADUIT_ENABLE", "true"),
+            ("CONCLAVE_SECURE_CLIENT_PORT", "2281"), ("JVMFLAGS", "-Denforce.auth.enable=true"),
+            ("JVMFLAGS", "-Dfoo=1,-Dzookeeper.enforce.auth.enabled=true"),
             ("JVMFLAGS", "-Dzookeeper.snapCount=5-Dzookeeper.audit.enable=true"),
         ])
     func wrongPrefixes(variable: String, value: String) throws {
@@ -152,18 +159,104 @@ final class ProtectionTests {
             "admin.restore.enable=true", "admin.restore.enabled=no", "conclave.opennodes=allow",
             "; audit.enable=true", "//audit.enable=true", "\u{FEFF}# audit.enable=true",
             "snapCount=100 # later: audit.enable=true", "ssl.quorum.cert=1", "conclave.test=1", "logFile=/var/log/zk",
-            "superUsers=bob", "requireClientAuthScheme=sasl",
+            "superUsers=bob", "requireClientAuthScheme=sasl", "auth.enabled=false", "sasl.enabled=true",
+            "ssl.client.enable=true", "admin.enabled=false", "export ENFORCE_AUTH_ENABLED=false",
+            "4lw.commands.whitelist=stat, ruok, conf", "audit.log.file=audit.log",
         ])
     func harmlessLines(line: String) throws { #expect(try refusal(line: line) == nil) }
 
     @Test("Variables and Java options that are meant for other programs do not stop the start")
     func otherPrograms() throws {
         let options =
-            "-Dranger.audit.enable=true -Dconsole=true -Dcom.sun.management.jmxremote.ssl.need.client.auth=true"
+            "-Dranger.audit.enable=true -Dconsole=true -Dcom.sun.management.jmxremote.ssl.need.client.auth=true "
+            + "-Dssl.keyStore.location=/x -Dssl.enabled.protocols=TLSv1.2 -Dserver.client.port=80 "
+            + "-Dzookeeper.audit.logger=INFO,RFAAUDIT -agentlib:jdwp=transport=dt_socket,server=y,suspend=n"
         let variables = [
             "JVMFLAGS": options, "CONCLAVE_USER": "bob", "CONCLAVE_AUTH": "a:b", "ZOO_AUDIT_ENABLE": "true",
+            "CONCLAVE_CONSOLE": "http://x", "CONCLAVE_USERS": "alice", "CONCLAVE_SERVER": "a:1",
+            "CONCLAVE_PORT": "tcp://10.0.0.1:2181", "CONCLAVE_SERVICE_HOST": "10.0.0.1", "CONCLAVE_CONSOLE_PORT": "80",
+            "CONCLAVE_AUDIT": "/var/log/audit", "CONCLAVE_TLS_CA": "/ca",
         ]
-        #expect(try refusal(variables) == nil)
+        #expect(try refusal(line: "admin.serverPort=8080", variables) == nil)
+    }
+
+    @Test("Schemes for enforced authentication without their switch stop the start", arguments: Source.allCases)
+    func schemesAlone(source: Source) throws {
+        let (message, place) = try refusal("enforce.auth.schemes", "sasl", from: source)
+        #expect(
+            message?.hasPrefix(place + ": ") == true && message?.contains("enforce.auth.enabled is missing") == true)
+    }
+
+    @Test(
+        "Schemes for enforced authentication are allowed if a switch decides about them",
+        arguments: [
+            "enforce.auth.enabled=false", "zookeeper.enforce.auth.enabled=false", "sessionRequireClientSASLAuth=true",
+        ])
+    func schemesWithSwitch(line: String) throws {
+        #expect(try refusal(line: line + "\nenforce.auth.schemes=sasl\nconclave.users=/u") == nil)
+    }
+
+    @Test(
+        "A key that describes a protection in other words stops the start, and the error names the right key",
+        arguments: [
+            ("enforce.sasl.enabled=true", "enforce.auth.enabled"),
+            ("enforce.auth.required=true", "enforce.auth.enabled"),
+            ("enforced.auth=true", "enforce.auth.enabled"), ("auth.enabled=true", "enforce.auth.enabled"),
+            ("enforce.authentication=yes", "enforce.auth.enabled"),
+            ("sessionRequireSASL=true", "enforce.auth.enabled"),
+            ("admin.enabled=false\nadmin.serverPort=8080", "admin.enableServer"),
+        ])
+    func otherWords(line: String, key: String) throws {
+        let message = try #require(try refusal(line: line))
+        #expect(message.hasPrefix(folder.path + "/zoo.cfg:2: ") && message.contains("did you mean \(key)?"))
+    }
+
+    @Test("The warning about a key that describes authentication suggests the key for authentication")
+    func hints() throws {
+        for name in ["enforced.auth", "auth.enabled"] {
+            let parsed = try ServerConfiguration.parse(text: "dataDir=/d\nclientPort=1\n\(name)=false", file: "f")
+            #expect(parsed.warnings == ["f:3: unknown key \(name) has no effect; did you mean enforce.auth.enabled?"])
+        }
+    }
+
+    @Test(
+        "A variable without effect stops the start only if the mounted file leaves its protection lost",
+        arguments: [
+            ("ZOO_CFG_EXTRA", "snapCount=5 audit.enable=true", "", "audit.enable=true"),
+            ("ZOO_CFG_EXTRA", "audit.enable=true", "audit.enable=false", "audit.enable=true"),
+            (
+                "ZOO_CFG_EXTRA", "enforce.auth.enabled=true enforce.auth.schemes=sasl", "",
+                "sessionRequireClientSASLAuth=true\nconclave.users=/u"
+            ),
+            ("ZOO_ADMINSERVER_ENABLED", "false", "admin.serverPort=8080", ""),
+            ("ZOO_ENABLE_AUTH", "yes", "", "sessionRequireClientSASLAuth=true\nconclave.users=/u"),
+            ("ZOO_ENABLE_ADMIN_SERVER", "no", "admin.serverPort=8080", "admin.enableServer=false"),
+            ("CONCLAVE_AUDIT_ENABLED", "true", "", "audit.enable=true"),
+            ("CONCLAVE_CONSOLE", "off", "admin.serverPort=8080", "admin.serverPort=8080\nconclave.console=off"),
+            ("JVMFLAGS", "-Dssl.keyStore.location=/x", "secureClientPort=2281", ""),
+        ])
+    func mountedFile(variable: String, value: String, losing: String, keeping: String) throws {
+        func message(beside lines: String) throws -> String? {
+            let text = "dataDir=\(folder.path)\nclientPort=2181\n" + lines
+            try AtomicFile.write(Array(text.utf8), to: folder.path + "/zoo.cfg")
+            return refusal(file: nil, ["ZOO_CONF_DIR": folder.path, variable: value])
+        }
+        #expect(try message(beside: losing)?.hasPrefix(variable + ": ") == true)
+        #expect(try message(beside: keeping) == nil)
+    }
+
+    @Test(
+        "A protecting switch of Bitnami's image stops the start only if it is on",
+        arguments: ["ZOO_ENABLE_AUTH", "ZOO_ENABLE_QUORUM_AUTH", "ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_QUORUM_ENABLE"])
+    func bitnami(variable: String) {
+        var variables = [
+            "ZOO_DATA_DIR": folder.path, "ZOO_SERVERS": "server.1=127.0.0.1:2:3;4", "ZOO_STANDALONE_ENABLED": "false",
+            "ZOO_ENABLE_ADMIN_SERVER": "yes", "ZOO_TLS_PORT_NUMBER": "3181", "ZOO_TLS_CLIENT_AUTH": "need",
+            "ZOO_SERVER_USERS": "bob", "ZOO_ENABLE_PROMETHEUS_METRICS": "yes", variable: "no",
+        ]
+        #expect(refusal(file: nil, variables) == nil)
+        variables[variable] = "yes"
+        #expect(refusal(file: nil, variables)?.hasPrefix(variable + ": ") == true)
     }
 
     @Test("A standalone server starts although a key for the connections between servers is misspelt")
@@ -175,7 +268,7 @@ final class ProtectionTests {
     @Test("No other key, and no property of Apache's that Conclave lacks, is taken for a protecting key")
     func otherKeys() throws {
         let others = ConfigurationKey.all.filter { $0.protection == nil }.map { $0.name.uppercased() }
-        for name in others + ConfigurationKey.misnamed.keys { #expect(NearMiss.key(meantBy: name) == nil, "\(name)") }
+        for name in others + ConfigurationKey.misnamed.keys { #expect(NearMiss.match(name) == nil, "\(name)") }
         for name in Self.apachesOtherProperties.split(whereSeparator: \.isWhitespace) {
             #expect(try refusal(line: "\(name)=true") == nil)
             #expect(try refusal(["JVMFLAGS": "-Dzookeeper.\(name)=true"]) == nil)

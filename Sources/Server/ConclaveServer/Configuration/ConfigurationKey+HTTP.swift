@@ -54,7 +54,7 @@ extension ConfigurationKey {
             "conclave.console", .special(.http(.console)), "`write`",
             "`write`: a signed-in user may change what the ACLs allow; `read`: read-only; `off`: no console"
         )
-        .protects(.anyValue(except: ["write"]), otherwise: "the console can change nodes"),
+        .protects(.word(protecting: ["read", "off"], others: ["write"]), otherwise: "the console can change nodes"),
         .file(
             "conclave.consoleFrom", .special(.http(.consoleFrom)), "`loopback`",
             "`any` shows the console to other machines too"),

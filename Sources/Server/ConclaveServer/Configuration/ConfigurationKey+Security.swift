@@ -9,14 +9,13 @@ extension ConfigurationKey {
 
     private static let withoutLogin = "clients get in without authentication"
     private static let withoutPeerLogin = "servers get in without a login"
-    private static let anyText = Protection.Request.anyValue(except: [""])
 
     private static let clientTLS: [ConfigurationKey] = [
         .file(
             "secureClientPort", .special(.security(.port)), "none",
             "the port for clients with TLS. With it, `clientPort` may be left out; see [TLS and certificates](TLS.md)"
         )
-        .protects(anyText, otherwise: "clients have no port with TLS"),
+        .protects(.anyText, otherwise: "clients have no port with TLS"),
         .file(
             "secureClientPortAddress", .special(.security(.address)), "`clientPortAddress`",
             "the address on which the port listens. Apache's default is `0.0.0.0`"),
@@ -101,7 +100,7 @@ extension ConfigurationKey {
                 prefix + "keyStore.location", .optionalText(\.security[quorum: isForQuorum].keyStore.location), "none",
                 "the file with this server's key and certificate: PEM, PKCS12 or JKS"
             )
-            .protects(anyText, otherwise: "there is no TLS"),
+            .protects(.anyText, otherwise: "there is no TLS"),
             .file(
                 "conclave.\(prefix)certificateFile", .optionalText(\.security[quorum: isForQuorum].certificateFile),
                 "none", "the certificate and its chain, if the key store has only the key"),
@@ -137,12 +136,12 @@ extension ConfigurationKey {
                 prefix + "enabledProtocols", .optionalText(\.security[quorum: isForQuorum].enabledProtocols),
                 "`TLSv1.2,TLSv1.3`", "the allowed TLS versions; versions before 1.2 are never used"
             )
-            .protects(anyText, otherwise: "TLS 1.2 and 1.3 are both allowed"),
+            .protects(.anyText, otherwise: "TLS 1.2 and 1.3 are both allowed"),
             .property(
                 prefix + "ciphersuites", .optionalText(\.security[quorum: isForQuorum].cipherSuites),
                 "AES-GCM and ChaCha20 with ECDHE", "the cipher suites, by Java's names"
             )
-            .protects(anyText, otherwise: "the default cipher suites are allowed"),
+            .protects(.anyText, otherwise: "the default cipher suites are allowed"),
             .property(
                 prefix + "hostnameVerification", .optionalText(\.security[quorum: isForQuorum].hostVerification),
                 "`true`", "with `false`, host names are not verified against certificates"),
@@ -167,12 +166,12 @@ extension ConfigurationKey {
             "conclave.loginFile", .optionalText(\.security.loginFile), "none",
             "a JAAS login file. `conclave server` also finds it in `SERVER_JVMFLAGS`; see [SASL](SASLAndKerberos.md)"
         )
-        .protects(anyText, otherwise: "nobody can log in"),
+        .protects(.anyText, otherwise: "nobody can log in"),
         .file(
             "conclave.users", .optionalText(\.security.usersFile), "none",
             "a file with a line `NAME:PASSWORD` for each client, and `+NAME:PASSWORD` for a second password"
         )
-        .protects(anyText, otherwise: "the listed clients cannot log in"),
+        .protects(.anyText, otherwise: "the listed clients cannot log in"),
         .property(
             "sasl.serverconfig", .optionalText(\.security.loginSection), "`Server`",
             "the section of the login file that lists the clients' credentials"),
@@ -234,7 +233,7 @@ extension ConfigurationKey {
             "enforce.auth.schemes", .optionalText(\.security.enforcedSchemes), "none",
             "`x509`, `sasl`, or both separated by a comma. Any client can get a `digest` or `ip` identity"
         )
-        .protects(anyText, otherwise: withoutLogin),
+        .protects(.anyText, otherwise: withoutLogin),
         .property(
             "sessionRequireClientSASLAuth", .flag(\.security.requiresSASL), "`false`",
             "require SASL; overrides the `enforce.auth` keys"
@@ -244,12 +243,15 @@ extension ConfigurationKey {
             "conclave.openNodes", .special(.security(.openNodes)), "`allow`",
             "how to treat ACLs that give every client more than read access: `allow`, `warn` or `refuse`"
         )
-        .protects(.anyValue(except: ["allow", "warn"]), otherwise: "clients may make nodes that everybody may change"),
+        .protects(
+            .word(protecting: ["refuse"], others: ["allow", "warn"]),
+            otherwise: "clients may make nodes that everybody may change"),
         .file(
             "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
             "which clients may use the four-letter words that reveal sessions, paths, addresses or settings, or reset statistics"
         )
-        .protects(.anyValue(except: ["any"]), otherwise: "other machines may list sessions and paths"),
+        .protects(
+            .word(protecting: ["loopback"], others: ["any"]), otherwise: "other machines may list sessions and paths"),
         .member(
             "conclave.refuseUnlisted", .file, .special(.refuseUnlisted),
             "`true` if servers authenticate and `reconfigEnabled=false`", "refuse servers that have no line `server.N`"

@@ -58,8 +58,7 @@ extension ConfigurationParser {
     }
 
     private mutating func warnOfUnusedCRLs() {
-        let (security, http) = (configuration.security, configuration.http)
-        let usesQuorumKeys = configuration.ensemble?.security.servesTLS == true || http.demandsTLS || http.unifiesPort
+        let (security, usesQuorumKeys) = (configuration.security, configuration.usesQuorumKeys)
         for (keys, isUsed) in [(security.clientKeys, security.servesTLS), (security.quorumKeys, usesQuorumKeys)]
         where !isUsed && keys.revocationLists ?? "false" != "false" {
             let key = keys.prefix + "crl"
@@ -92,6 +91,11 @@ extension ConfigurationParser {
             throw KeyProblem("enforce.auth.enabled", "\(key) is missing: x509, sasl, or both")
         }
         if security.enforcedSchemes != nil, !security.enforces {
+            // The schemes show that authentication is wanted, however badly the switch is misspelt.
+            guard isSet("enforce.auth.enabled") || security.requiresSASL else {
+                throw KeyProblem(
+                    key, "enforce.auth.enabled is missing; set it to true, or to false to admit every client")
+            }
             reader.warn(origin(of: key), "\(key) has no effect: it applies only with enforce.auth.enabled=true")
         }
         for scheme in required {
@@ -134,6 +138,11 @@ extension ConfigurationParser {
         }
         _ = try configuration.security.quorumKeys.settings()
     }
+}
+
+extension ServerConfiguration {
+    /// Whether any port uses the stores `ssl.quorum.…`.
+    var usesQuorumKeys: Bool { ensemble?.security.servesTLS == true || http.demandsTLS || http.unifiesPort }
 }
 
 extension SecuritySettings {

@@ -14,6 +14,8 @@ struct ConfigurationParser {
     var postponed: [Setting] = []
     /// The entries with unknown keys. If a required key is missing, they are searched for a misspelling of it.
     private var unknownEntries: [ConfigurationEntry] = []
+    /// The entries that ``finish()`` judges, once it is known which protections the server has.
+    private var suspects: [SuspectedSlip] = []
     /// The raw values of `dataDir` and `dataLogDir`, including any quotes or trailing comment.
     private(set) var folders: [String: String] = [:]
     var standaloneEnabled = true
@@ -61,9 +63,10 @@ struct ConfigurationParser {
         if ServerList.contains(key: entry.key) { return try list.take(bare(entry), reader) }
         guard let key = ConfigurationKey.find(entry.key) else {
             unknownEntries.append(entry)
+            let meant = NearMiss.match(entry.key)?.key.name ?? ConfigurationKey.suggestion(for: entry.key)
             let hint =
                 ConfigurationKey.misnamed[entry.key].map { "; the key is \($0)" }
-                ?? ConfigurationKey.suggestion(for: entry.key).map { "; did you mean \($0)?" }
+                ?? meant.map { "; did you mean \($0)?" }
             return reader.warn(entry.origin, "unknown key \(entry.visibleKey) has no effect\(hint ?? "")")
         }
         var setting = Setting(entry, key)
@@ -90,14 +93,43 @@ struct ConfigurationParser {
         // Other formats begin a comment with `;` or `//`, and an invisible character can stand in front of a `#`.
         guard !entry.key.prefix(while: { !$0.isLetter }).contains(where: "#!;/".contains) else { return }
         // The row "admin." matches every key of the admin port that the server lacks, and so every misspelt one.
-        let isKnown = ConfigurationKey.find(entry.key).map { $0.name != "admin." } ?? false
-        if !isKnown, let key = NearMiss.key(meantBy: entry.key) {
-            reader.noteIneffective(
-                entry, meaning: key, because: "unknown key \(entry.visibleKey); did you mean \(key.name)?")
-        } else if let (key, inner) = NearMiss.setting(inside: entry) {
-            let reason = "\(key.name) is read as part of the value of \(entry.visibleKey); it must stand alone"
-            reader.noteIneffective(inner, meaning: key, because: reason)
+        let row = ConfigurationKey.find(entry.key)
+        let unknown = { (key: ConfigurationKey) in "unknown key \(entry.visibleKey); did you mean \(key.name)?" }
+        if row == nil || row?.name == "admin.", let match = NearMiss.match(entry.key) {
+            return noteSlip(entry, match, because: unknown(match.key))
         }
+        // The key that the warning suggests is only a guess.
+        if row == nil, let key = ConfigurationKey.suggestion(for: entry.key).flatMap(ConfigurationKey.find) {
+            suspect(entry, meaning: key, because: unknown(key))
+        }
+        if let (key, inner) = NearMiss.setting(inside: entry) {
+            reader.noteIneffective(inner, meaning: key, because: Self.reason(for: key, inside: entry))
+        } else if !ServerList.contains(key: entry.key) {
+            suspectSettings(inside: entry)
+        }
+    }
+
+    /// Records an entry that has no effect because its name only resembles a protecting key.
+    mutating func noteSlip(_ entry: ConfigurationEntry, _ match: NearMiss.Match, because reason: String) {
+        guard match.isCertain else { return suspect(entry, meaning: match.key, because: reason) }
+        reader.noteIneffective(entry, meaning: match.key, because: reason)
+    }
+
+    /// Records a ``SuspectedSlip``.
+    mutating func suspect(_ entry: ConfigurationEntry, meaning key: ConfigurationKey, because reason: String) {
+        suspects.append(SuspectedSlip(entry: entry, key: key, reason: reason))
+    }
+
+    /// Records the words in an entry's value that look like protecting settings.
+    mutating func suspectSettings(inside entry: ConfigurationEntry) {
+        for pair in NearMiss.pairs(inside: entry) {
+            guard let key = NearMiss.match(pair.key, isForeign: true)?.key else { continue }
+            suspect(pair, meaning: key, because: Self.reason(for: key, inside: entry))
+        }
+    }
+
+    private static func reason(for key: ConfigurationKey, inside entry: ConfigurationEntry) -> String {
+        "\(key.name) is read as part of the value of \(entry.visibleKey); it must stand alone"
     }
 
     /// Parses the server list in the file that ``dynamicFile`` names.
@@ -119,12 +151,15 @@ struct ConfigurationParser {
     /// Runs the checks that involve several keys, and returns the finished configuration with its warnings.
     mutating func finish() throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
         try applyServerList()
+        finishHTTP()
+        for slip in suspects where slip.losesProtection(in: configuration, values: values) {
+            reader.noteIneffective(slip.entry, meaning: slip.key, because: slip.reason)
+        }
         try reader.checkProtections(inEnsemble: configuration.ensemble != nil)
         guard !configuration.dataDirectory.isEmpty else {
             throw missing("dataDir", "the directory where the server keeps its data")
         }
         try finishSecurity()
-        finishHTTP()
         if configuration.ensemble == nil {
             configuration.security.hasPlainPort =
                 isSet("clientPort") || allServers.first?.member.clientPort != nil

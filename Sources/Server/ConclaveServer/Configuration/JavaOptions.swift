@@ -73,9 +73,10 @@ struct JavaOptions: Sendable {
             }
         }
         for word in options.filter({ !Self.isZooKeepers($0.key) }) + otherWords {
-            guard let key = NearMiss.key(meantByForeign: word.key) else { continue }
-            let reason = "unknown option \(word.visibleKey); did you mean -D\(ConfigurationKey.prefix)\(key.name)?"
-            parser.reader.noteIneffective(word, meaning: key, because: reason)
+            parser.suspectSettings(inside: word)
+            guard let match = NearMiss.match(word.key, isForeign: true) else { continue }
+            let meant = ConfigurationKey.prefix + match.key.name
+            parser.noteSlip(word, match, because: "unknown option \(word.visibleKey); did you mean -D\(meant)?")
         }
         Self.take(entries, into: &parser)
         try checkRevocation(parser)

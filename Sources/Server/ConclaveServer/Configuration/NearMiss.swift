@@ -5,22 +5,46 @@ import ConclaveCore
 /// A near miss stops the start, so the rules are stricter than those for the suggestions in warnings. All comparisons
 /// ignore case and every character other than letters and digits.
 enum NearMiss {
+    /// A protecting key that a name resembles.
+    struct Match {
+        let key: ConfigurationKey
+        /// Whether the name can only be a misspelling of the key. Otherwise the entry is a ``SuspectedSlip``.
+        let isCertain: Bool
+    }
+
     private static let keys = ConfigurationKey.all.filter { !$0.name.hasSuffix(".") }
     private static let protectingKeys = keys.filter { $0.protection != nil }
     private static let keysByLetters = Dictionary(keys.map { (letters(of: $0.name), $0) }) { first, _ in first }
     private static let keysByStem = Dictionary(keys.map { (stem(of: $0.name), $0) }) { first, _ in first }
 
-    /// Returns the protecting key that `name` misspells, for a name that was certainly meant for the server.
-    static func key(meantBy name: String) -> ConfigurationKey? {
-        let name = withoutPrefix(name) ?? letters(of: name)
-        guard let key = keysByStem[stem(of: name)] ?? nearestKey(to: name) ?? exactKey(in: name) else { return nil }
-        return key.protection == nil ? nil : key
+    /// Returns the protecting key that `name` misspells or describes.
+    ///
+    /// - Parameter isForeign: whether the name belongs to a variable or a Java option that may be meant for another
+    ///   program. A name with the prefix `zookeeper.`, or one like it, is always meant for the server.
+    static func match(_ name: String, isForeign: Bool = false) -> Match? {
+        let unprefixed = withoutPrefix(name)
+        let (given, isOurs) = (unprefixed ?? letters(of: name), unprefixed != nil || !isForeign)
+        if let key = keysByStem[stem(of: given)] {
+            return key.protection == nil ? nil : Match(key: key, isCertain: isOurs)
+        }
+        if let key = describedKey(in: given) { return Match(key: key, isCertain: false) }
+        // If a key takes any text, the value cannot confirm that a foreign name is a typo of it.
+        let nearest = nearestKey(to: given).flatMap { isOurs || $0.protection?.request != .anyText ? $0 : nil }
+        guard let key = nearest ?? authenticationKey(ending: given), key.protection != nil else { return nil }
+        return Match(key: key, isCertain: isOurs)
     }
 
-    /// Returns the protecting key that `name` misspells, for a variable or a Java option that may be meant for another
-    /// program. A typo counts only if the name has the prefix `zookeeper.` or one like it.
-    static func key(meantByForeign name: String) -> ConfigurationKey? {
-        withoutPrefix(name) == nil ? exactKey(in: letters(of: name)) : key(meantBy: name)
+    /// Returns each pair of adjacent words in an entry's value as an entry, because the pair may be a setting in
+    /// another notation, as in `export ENFORCE_AUTH=true` or `- audit.enable: true`.
+    static func pairs(inside entry: ConfigurationEntry) -> [ConfigurationEntry] {
+        var pairs: [ConfigurationEntry] = []
+        for part in entry.bareValue.split(whereSeparator: ",;".contains) {
+            let words = part.split(whereSeparator: { $0.isWhitespace || "=:".contains($0) })
+            for (name, value) in zip(words, words.dropFirst()).prefix(assignmentLimit - pairs.count) {
+                pairs.append(ConfigurationEntry(key: String(name), value: String(value), origin: entry.origin))
+            }
+        }
+        return pairs
     }
 
     /// Returns a protecting setting that has become part of another entry's value, as it does behind the word `export`,
@@ -42,7 +66,7 @@ enum NearMiss {
     /// Returns the letters and digits of a name, in lower case.
     static func letters(of name: String) -> String { name.filter { $0.isLetter || $0.isNumber }.lowercased() }
 
-    /// The number of equals signs in one value that are examined, which keeps the search linear in the value's length.
+    /// The number of assignments in one value that are examined, which keeps the search linear in the value's length.
     private static let assignmentLimit = 16
 
     /// Returns the letters behind a prefix such as `zookeeper.`, `-Dzookeeper.`, `zookeper.` or `CONCLAVE_CFG_`, or
@@ -82,12 +106,43 @@ enum NearMiss {
         return isAlike ? key : nil
     }
 
-    /// Returns the protecting key that has exactly the letters `name`. The keys for authentication have such specific
-    /// names that they are recognised behind any prefix.
-    private static func exactKey(in name: String) -> ConfigurationKey? {
+    /// Returns the key for authentication with whose letters `name` ends. These keys have such specific names that they
+    /// are recognised behind any prefix.
+    private static func authenticationKey(ending name: String) -> ConfigurationKey? {
         protectingKeys.first { key in
             let own = letters(of: key.name)
-            return name == own || own.contains("auth") && name.hasSuffix(own)
+            return own.contains("auth") && name.hasSuffix(own)
         }
+    }
+
+    private enum Word { case require, enable, auth, sasl, tls, client, quorum, admin, filler }
+
+    /// The spellings of each word. A spelling stands before any shorter one with which it begins.
+    private static let vocabulary: KeyValuePairs<String, Word> = [
+        "enforced": .require, "enforce": .require, "required": .require, "require": .require, "enabled": .enable,
+        "enable": .enable, "authentication": .auth, "auth": .auth, "sasl": .sasl, "tls": .tls, "client": .client,
+        "quorum": .quorum, "admin": .admin, "server": .filler, "session": .filler, "conclave": .filler, "zoo": .filler,
+    ]
+
+    /// Returns the switch that the letters `name` describe in other words or in another order, as `auth.enabled` and
+    /// Bitnami's `ZOO_ENABLE_AUTH` do. The name must consist entirely of words from the vocabulary.
+    private static func describedKey(in name: String) -> ConfigurationKey? {
+        var (rest, words) = (name[...], Set<Word>())
+        while !rest.isEmpty {
+            guard let next = vocabulary.first(where: { rest.hasPrefix($0.key) }) else { return nil }
+            rest.removeFirst(next.key.count)
+            if next.value != .filler { words.insert(next.value) }
+        }
+        if words == [.enable, .admin] { return ConfigurationKey.find("admin.enableServer") }
+        if words == [.enable, .tls, .client] { return ConfigurationKey.find("secureClientPort") }
+        if words == [.enable, .tls, .quorum] { return ConfigurationKey.find("sslQuorum") }
+        // A name such as Kafka's `zookeeper.sasl.enabled` only offers a login, so it does not count.
+        let demands: [Set<Word>] = [[.require, .auth], [.require, .sasl], [.enable, .auth]]
+        guard demands.contains(where: { $0.isSubset(of: words) }), words.isDisjoint(with: [.admin, .tls]) else {
+            return nil
+        }
+        if words.contains(.quorum) { return ConfigurationKey.find("quorum.auth.serverRequireSasl") }
+        return ConfigurationKey.find(
+            words.isSuperset(of: [.client, .sasl]) ? "sessionRequireClientSASLAuth" : "enforce.auth.enabled")
     }
 }

@@ -10,8 +10,10 @@ struct Protection: Sendable {
         case on
         /// The key is a switch that protects when it is off.
         case off
-        /// Every value protects, apart from these lowercase ones.
-        case anyValue(except: [String])
+        /// The key takes one of a few lowercase words, some of which protect.
+        case word(protecting: [String], others: [String])
+        /// Every value protects unless it is empty.
+        case anyText
     }
 
     let request: Request
@@ -22,11 +24,26 @@ struct Protection: Sendable {
     func isRequested(by entry: ConfigurationEntry) -> Bool {
         let value = entry.bareValue.lowercased()
         return switch request {
-        case .on: !["false", "no", "off", "0"].contains(value)
-        case .off: !["true", "yes", "on", "1"].contains(value)
-        case .anyValue(let exceptions): !exceptions.contains(value)
+        case .on: !Self.wordsForOff.contains(value)
+        case .off: !Self.wordsForOn.contains(value)
+        case .word(_, let others): !others.contains(value)
+        case .anyText: !value.isEmpty
         }
     }
+
+    /// Whether the entry's value is understood, and asks for the protection.
+    func isClearlyRequested(by entry: ConfigurationEntry) -> Bool {
+        let value = entry.bareValue.lowercased()
+        return switch request {
+        case .on: Self.wordsForOn.contains(value)
+        case .off: Self.wordsForOff.contains(value)
+        case .word(let protecting, _): protecting.contains(value)
+        case .anyText: !value.isEmpty && !Self.wordsForOff.contains(value)
+        }
+    }
+
+    private static let wordsForOn = ["true", "yes", "on", "1"]
+    private static let wordsForOff = ["false", "no", "off", "0"]
 }
 
 extension ConfigurationKey {

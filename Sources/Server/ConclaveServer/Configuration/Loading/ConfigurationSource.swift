@@ -86,9 +86,16 @@ package struct ConfigurationSource: Sendable {
         for (index, assignment) in all.enumerated() where last[assignment.key] == index {
             try parser.take(assignment)
         }
-        for (key, entry) in environment.nearMisses(withImageVariables: file == nil) {
-            let reason = "unknown variable; did you mean \(ServerEnvironment.variable(for: key.name))?"
-            parser.reader.noteIneffective(entry, meaning: key, because: reason)
+        for (match, entry) in environment.nearMisses(withImageVariables: file == nil) {
+            let reason = "unknown variable; did you mean \(ServerEnvironment.variable(for: match.key.name))?"
+            parser.noteSlip(entry, match, because: reason)
+        }
+        if file == nil, let path {
+            for entry in environment.imageSettings {
+                guard let key = NearMiss.match(entry.key)?.key else { continue }
+                let advice = "set it there, or in \(ServerEnvironment.variable(for: key.name))"
+                parser.suspect(entry, meaning: key, because: "\(key.name) has no effect beside \(path); \(advice)")
+            }
         }
         if let dynamic = parser.dynamicFile?.path {
             try parser.takeDynamic(Self.properties(dynamic), version: DynamicFile.version(ofFileNamed: dynamic))

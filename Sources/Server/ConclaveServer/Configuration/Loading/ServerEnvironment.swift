@@ -54,8 +54,8 @@ struct ServerEnvironment: Sendable {
         for name in ownNames where name != Self.idVariable {
             let rest = String(name.dropFirst(Self.prefix.count))
             guard let key = Self.key(named: rest), let value = variables[name] else {
-                let meant = NearestName.suggestion(for: NearMiss.letters(of: rest), among: Self.keysByLetters.keys)
-                let hint = meant.flatMap { Self.keysByLetters[$0] }.map(Self.hint)
+                let near = NearestName.suggestion(for: NearMiss.letters(of: rest), among: Self.keysByLetters.keys)
+                let hint = (NearMiss.match(rest)?.key.name ?? near.flatMap { Self.keysByLetters[$0] }).map(Self.hint)
                 warnings.append("unknown variable \(name) has no effect\(hint ?? "")")
                 continue
             }
@@ -72,17 +72,36 @@ struct ServerEnvironment: Sendable {
     /// Returns the variables that set no key but look like a key that protects the server, each with that key.
     ///
     /// - Parameter withImageVariables: whether the variables that begin with `ZOO_` are meant for this server.
-    func nearMisses(withImageVariables: Bool) -> [(key: ConfigurationKey, entry: ConfigurationEntry)] {
+    func nearMisses(withImageVariables: Bool) -> [(match: NearMiss.Match, entry: ConfigurationEntry)] {
         let starts = withImageVariables ? ["CONCLAVE_", "ZOO_"] : ["CONCLAVE_"]
         return variables.sorted { $0.key < $1.key }.compactMap { name, value in
-            guard let start = starts.first(where: name.uppercased().hasPrefix) else { return nil }
+            guard let start = starts.first(where: name.uppercased().hasPrefix), !Self.imageVariables.contains(name)
+            else { return nil }
             if name.hasPrefix(Self.prefix), Self.key(named: String(name.dropFirst(Self.prefix.count))) != nil {
                 return nil
             }
             let rest = String(name.dropFirst(start.count))
-            guard let key = NearMiss.key(meantByForeign: name) ?? NearMiss.key(meantByForeign: rest) else { return nil }
-            return (key, ConfigurationEntry(key: key.name, value: value, origin: .variable(name)))
+            guard let match = NearMiss.match(name, isForeign: true) ?? NearMiss.match(rest, isForeign: true) else {
+                return nil
+            }
+            return (match, ConfigurationEntry(key: match.key.name, value: value, origin: .variable(name)))
         }
+    }
+
+    /// The settings in the official image's variables that a mounted `zoo.cfg` replaces. Unlike ``imageFile()``, the
+    /// list has no defaults, and skips malformed words.
+    var imageSettings: [ConfigurationEntry] {
+        let single = Self.imageKeys.compactMap { variable, key, _ in
+            variables[variable].map { ConfigurationEntry(key: key, value: $0, origin: .variable(variable)) }
+        }
+        let name = "ZOO_CFG_EXTRA"
+        let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)
+        let extra = words.compactMap { word -> ConfigurationEntry? in
+            guard !word.hasPrefix("#"), let sign = word.firstIndex(of: "=") else { return nil }
+            let value = String(word[sign...].dropFirst())
+            return ConfigurationEntry(key: String(word[..<sign]), value: value, origin: .variable(name))
+        }
+        return single + extra
     }
 
     /// Returns the entries of the `zoo.cfg` that Apache's official image would generate, except for its default server

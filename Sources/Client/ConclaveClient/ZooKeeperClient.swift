@@ -132,7 +132,8 @@ public final class ZooKeeperClient: Sendable {
     ///
     /// If the connection is lost before the session has ended, or answers nothing for a second, the client tries for up
     /// to two seconds to reconnect and end it. It does not wait if no server accepts connections, or if the session may
-    /// already have expired.
+    /// already have expired. Unanswered requests extend that second by their upload time at 1 Mbit/s. If the connect
+    /// string names only one server, the client keeps a connection that has unanswered requests.
     ///
     /// Unsent calls fail with `closed`. If the server does not reply within three seconds, the method returns and the
     /// session is left to time out. On return, ``Options/instruments`` have received all events. This method may be
@@ -140,7 +141,7 @@ public final class ZooKeeperClient: Sendable {
     public func close() async {
         await scopes.drain(within: sessionTimeout, on: runtime)
         await cleaner.finishRepairs(within: sessionTimeout)
-        await CloseRetry.close(driver)
+        await CloseRetry.close(driver, through: access)
         if driver.isCloseUnconfirmed, await !closeRetry.endSession(of: driver, through: access) {
             driver.sessionFile?.keepRecord()
         }

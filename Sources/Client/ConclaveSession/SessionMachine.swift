@@ -156,6 +156,9 @@ package struct SessionMachine: Sendable {
     /// The number of requests in flight.
     package var sentCount: Int { requests.sent.count }
 
+    /// The time that a slow link may need to carry the requests in flight.
+    package var uploadMilliseconds: Int64 { HangDetector.uploadMilliseconds(ofBytes: requests.sent.sum(of: \.bytes)) }
+
     /// How long a driver waits for the answer to a ``SessionAction/check(id:_:)``.
     package static var checkMilliseconds: Int64 { HangDetector.longestCheckMilliseconds }
 

@@ -18,6 +18,16 @@ struct CloseRetryTests {
         return (peer, xid)
     }
 
+    /// Connects to `server`. The connect string also names `other`, which closes every connection.
+    private func connect(to server: FakeServer, beside other: FakeServer?) async throws -> (ZooKeeperClient, FakePeer) {
+        server.answerProbes("rw")
+        other?.refuse(true)
+        let servers = [server, other].compactMap { $0?.connectString }.joined(separator: ",")
+        async let client = ZooKeeperClient.connect(to: servers, options: .init(sessionTimeout: .seconds(30)))
+        let peer = try await server.session().peer
+        return (try await client, peer)
+    }
+
     @Test("A client that is closed while it reconnects still ends its session, even in a cancelled task")
     func whileReconnecting() async throws {
         let server = try FakeServer()
@@ -71,7 +81,9 @@ struct CloseRetryTests {
     func silentConnection(hasRelease: Bool) async throws {
         let server = try FakeServer()
         defer { server.stop() }
-        let (client, silent) = try await server.client()
+        let other = hasRelease ? try FakeServer() : nil
+        defer { other?.stop() }
+        let (client, silent) = try await connect(to: server, beside: other)
         let release = hasRelease ? Task { try await client.delete("/lock") } : nil
         if hasRelease { _ = try await silent.request() }
         async let closed: Void = client.close()
@@ -81,6 +93,24 @@ struct CloseRetryTests {
         await closed
         if let release { await #expect(throws: ZooKeeperError.self) { try await release.value } }
         silent.cut()
+    }
+
+    @Test(
+        "A close waits its full time for a write that is large or that went to the only server",
+        arguments: [(servers: 1, bytes: 1), (servers: 2, bytes: 800_000)])
+    func slowWrite(servers: Int, bytes: Int) async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let other = servers > 1 ? try FakeServer() : nil
+        defer { other?.stop() }
+        let (client, slow) = try await connect(to: server, beside: other)
+        let write = Task { try await client.create("/a", [UInt8](repeating: 1, count: bytes)) }
+        _ = try await slow.request()
+        let start = ContinuousClock.now
+        async let closed: Void = client.close()
+        await #expect(throws: ZooKeeperError.self) { try await write.value }
+        #expect(start.duration(to: .now) > .milliseconds(2_500))
+        await closed
     }
 
     @Test("Closing gives up on a server that accepts connections but never serves")

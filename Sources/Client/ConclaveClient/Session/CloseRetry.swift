@@ -23,7 +23,10 @@ final class CloseRetry: Sendable {
     private let attempts = Mutex<Task<Bool, Never>?>(nil)
 
     /// Closes a driver, and gives up its connection if that stops answering and the close can be repeated on another.
-    static func close(_ driver: SessionDriver) async {
+    ///
+    /// Requests in flight are lost with the connection. They therefore get extra time for their upload, and are never
+    /// given up early for another connection to the same server.
+    static func close(_ driver: SessionDriver, through access: SessionAccess) async {
         let runtime = driver.runtime
         // The close request will be in flight too.
         let inFlight = driver.state.withLock { $0.machine.sentCount } + 1
@@ -31,9 +34,13 @@ final class CloseRetry: Sendable {
             var unanswered = inFlight
             while true {
                 try await runtime.sleep(for: silenceLimit)
+                let upload = driver.state.withLock { $0.machine.uploadMilliseconds }
+                if upload > 0 { try await runtime.sleep(for: .milliseconds(upload)) }
                 let (left, mayRepeat) = driver.state.withLock { ($0.machine.sentCount, $0.closedWhileAliveAt != nil) }
                 guard mayRepeat else { return }
-                guard left < unanswered else { return abandon(driver) }
+                if left >= unanswered, try left <= 1 || ConnectString(access.servers).hosts.count > 1 {
+                    return abandon(driver)
+                }
                 unanswered = left
             }
         }
@@ -82,7 +89,7 @@ final class CloseRetry: Sendable {
                 if let driver, !driver.state.withLock({ $0.hasOpenedConnection }) { abandon(driver) }
             }
             guard await client.isConnectedAgain() else { return client.state == .expired }
-            await close(driver)
+            await close(driver, through: access)
             if !driver.isCloseUnconfirmed { return true }
         }
         return false

@@ -66,6 +66,9 @@ struct HangDetector: Sendable {
     /// allowed for the next attempt, so that a distant server is reached eventually.
     private var abandoned = 0
 
+    /// The time that a slow link may need to carry requests of this total size.
+    static func uploadMilliseconds(ofBytes count: Int) -> Int64 { Int64(count / uploadedBytesPerMillisecond) }
+
     // MARK: Events
 
     /// Starts monitoring a new connection attempt.
@@ -109,7 +112,7 @@ struct HangDetector: Sendable {
     ///   - isConclave: whether the current server is known to be one of Conclave's.
     mutating func checked(_ id: UInt32, sentBytes: Int, isConclave: Bool, now: Instant) {
         guard case .checking(var check) = stage, id &- check.id <= check.askedOthers else { return }
-        let upload = Int64(sentBytes / Self.uploadedBytesPerMillisecond)
+        let upload = Self.uploadMilliseconds(ofBytes: sentBytes)
         guard id != check.id else {
             guard isConclave, falseAlarms >= 2, let heartbeatSentAt,
                 now.milliseconds(since: heartbeatSentAt) > Self.silenceMilliseconds + upload

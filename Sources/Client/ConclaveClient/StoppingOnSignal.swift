@@ -12,8 +12,9 @@ import ConclaveSystem
 /// The signal cancels the body. When the body has ended, the client is closed and the call returns, so another replica
 /// can take over at once. A further signal, more than a second after the first, ends the process immediately.
 ///
-/// If the cancelled body throws an error of its own, the call throws that error, and the signal stays in force: the
-/// next call returns without running its body. A loop that restarts the service after errors therefore ends.
+/// A normal return is how the call reports the signal, so a loop that restarts the service must end when a call
+/// returns. If the cancelled body throws an error of its own, the call throws that error, and the next call reports the
+/// signal by returning without running its body. Each signal is reported once: a call after that runs its body again.
 ///
 /// The call replaces the process's handlers of these two signals, and restores them before it returns. Omit
 /// `stopsOnSignal` if another package, such as swift-service-lifecycle, handles them.

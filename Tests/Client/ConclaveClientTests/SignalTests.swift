@@ -48,6 +48,14 @@ struct SignalTests {
         }
     }
 
+    @Test("A signal that a skipped call has reported does not skip the call after it")
+    func reportedOnce() async {
+        await #expect(processExitsWith: .success) {
+            #expect(await Self.runsOfRestartedService(signal: SIGTERM) == 1)
+            #expect(await Self.runsOfRestartedService(signal: nil) == 3)
+        }
+    }
+
     /// Starts a failing service up to three times, until a call returns normally.
     private static func runsOfRestartedService(signal: Int32?) async -> Int {
         var runs = 0

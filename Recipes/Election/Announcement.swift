@@ -7,9 +7,11 @@ import ConclaveCore
 /// every library look again. Guarded writes and sequencers check only the name, so they stay valid. The term keeps its
 /// token, although the new node has another `czxid`. For observers, the same transaction therefore stores a note,
 /// `<node name> <token>`, as the data of the election's node. The note is no child, because Curator takes every child
-/// for a candidate.
+/// for a candidate. Only if the election's node cannot take the note does it go into ``HandOver/recordName``.
 ///
-/// Observers of earlier releases report the new `czxid` as the token, so the next leader raises its term above it.
+/// Observers of earlier releases report the new `czxid` as the token, so the next leader raises its term above it. That
+/// leader keeps its term if a latch may be waiting, because a ``TermChange`` would add the child after all. The
+/// leaders' own tokens rise either way, since an announcement does not change the order of the terms.
 struct Announcement {
     let hold: Hold
     let identity: [UInt8]
@@ -40,24 +42,31 @@ struct Announcement {
             .delete(node.path), .create(node.path, [], mode: .ephemeral, acl: acl), .setData(node.path, identity),
         ]
         hold.expectRecreation()
-        let obstacle: String
-        do throws(ZooKeeperError) {
-            let election = try await hold.client.data(at: node.parent)
-            if election.bytes.isEmpty || Note(election.bytes) != nil {
-                let note = Array("\(node.name.text) \(hold.token)".utf8)
-                let store = WriteOperation.setData(node.parent, note, version: election.stat.version)
-                return _ = try await hold.guarded(replacement + [store])
-            }
-            obstacle = "the election's node holds other data"
-        } catch let error where error.path == node.parent && [.noAuth, .badVersion, .noNode].contains(error.code) {
-            // Another announcement of this term may have stored the same note. Otherwise the node cannot take it.
-            obstacle = error.description
+        let note = Array("\(node.name.text) \(hold.token)".utf8)
+        if try await commit(replacement, storing: note, in: node.parent) { return }
+        try await HandOver.writeRecord(note, of: node.parent, acl: acl) {
+            (record: [WriteOperation]) async throws(ZooKeeperError) -> Void in
+            _ = try await hold.guarded(replacement + record)
         }
-        _ = try await hold.guarded(replacement)
-        guard try await Self.notedToken(of: node, with: hold.client) == nil else { return }
-        node.warn(
-            "observers see a higher token than the leader's, which could not be stored: \(obstacle)",
-            through: hold.client)
+    }
+
+    /// Commits the operations together with the note. Returns `false` if nothing was written, because the election's
+    /// node holds other data or cannot be written.
+    private func commit(
+        _ operations: [WriteOperation], storing note: [UInt8], in election: String
+    ) async throws(ZooKeeperError) -> Bool {
+        for _ in 0..<RecipeLimits.attempts.value {
+            do throws(ZooKeeperError) {
+                let present = try await hold.client.data(at: election)
+                guard present.bytes.isEmpty || Note(present.bytes) != nil else { return false }
+                _ = try await hold.guarded(operations + [.setData(election, note, version: present.stat.version)])
+                return true
+            } catch let error where error.path == election && [.noAuth, .badVersion, .noNode].contains(error.code) {
+                // After `badVersion` the data is read again, because a concurrent announcement may have written it.
+                if error.code != .badVersion { return false }
+            }
+        }
+        return false
     }
 
     /// The token of a leader that has replaced its node.
@@ -93,7 +102,7 @@ struct Announcement {
     private static func notedToken(of node: CandidateNode, with client: ZooKeeperClient) async throws(ZooKeeperError)
         -> FencingToken?
     {
-        // Release a745ac62 stores the note in the hand-over record.
+        // Release a745ac62 always stores the note in the hand-over record.
         let places = try await client.dataOfMany([node.parent, node.sibling(HandOver.recordName)])
         return places.compactMap { $0.flatMap { Note($0.bytes) } }.first { $0.name == node.name.text }?.token
     }

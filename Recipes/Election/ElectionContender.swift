@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// A candidate in an election. It queues like the contender of a lock, and adds the candidate's side of a
 /// ``HandOver``: it takes the leader's place when the leader offers it, and it keeps terms increasing afterwards.
@@ -15,24 +16,12 @@ final class ElectionContender: QueueContender {
     /// The name of the node that a term renewal in progress may have created.
     private var renewal: ContenderName?
     /// Whether the candidate has waited without getting a receipt, so that a leader may have replaced its node since.
+    /// It is `false` while a latch may be waiting, beside which no term is renewed for an ``Announcement``.
     private var mayFollowAnnouncement = false
-    /// How often a listing has lacked this candidate's node.
-    private var removals = 0
-
-    /// Queues again however often the node is deleted, because every ``TermChange`` beside a latch deletes it.
-    override func acquire() async throws(ZooKeeperError) -> Hold? {
-        while true {
-            removals = 0
-            do {
-                return try await super.acquire()
-            } catch let error where error.code == .noNode && removals >= RecipeLimits.attempts.value {
-                continue
-            }
-        }
-    }
 
     override func listed(_ names: [String], special: [String], for own: ContenderName) {
         (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
+        if mayFollowAnnouncement, names.contains(where: Self.mayBeLatch) { mayFollowAnnouncement = false }
         guard !isTakeoverRefused, special.contains(where: HandOver.isOffer),
             let leader = names.lazy.compactMap(ContenderName.init).min(),
             let name = HandOver.offerName(from: leader.text, to: own.text), names.contains(name)
@@ -57,7 +46,6 @@ final class ElectionContender: QueueContender {
         let new = mayHaveTakenOver ? try await find(id.next) : nil
         mayHaveTakenOver = false
         if let new { (own, id) = (Node(name: new.name, czxid: new.czxid, isReplacement: true), id.next) }
-        if new == nil { removals += 1 }
         return new != nil
     }
 
@@ -76,6 +64,10 @@ final class ElectionContender: QueueContender {
         super.abandon(own)
         if mayHaveTakenOver { attempt.removeNodes(of: id.next, below: attempt.path) }
         if let renewal { attempt.remove(node(renewal.text)) }
+    }
+
+    private static func mayBeLatch(_ name: String) -> Bool {
+        !ContenderMarks.hasMarkedID(name.utf8) && ContenderName(name)?.isCandidate == true
     }
 
     /// Accepts the leader's offer. One transaction deletes the offer, the leader's node and this candidate's node, and
@@ -139,10 +131,9 @@ final class ElectionContender: QueueContender {
         let record = hasHandOverRecord ? try await client.exists(node(HandOver.recordName)) : nil
         let announcement =
             mayFollowAnnouncement ? try await Announcement.latestReplacement(in: attempt.path, with: client) : nil
-        let followsAnnouncement = own.czxid < announcement ?? .zero
-        if followsAnnouncement || own.czxid < record?.mzxid ?? .zero {
+        if own.czxid < max(announcement ?? .zero, record?.mzxid ?? .zero) {
             return try await TermChange(attempt: attempt, identity: identity, replaced: [own.name.text], new: new)
-                .commit(isBesideLatch: followsAnnouncement)
+                .commit()
         }
         if let record, own.czxid > record.mzxid {
             HandOver.removeRecord(of: attempt.path, version: record.version, with: client)

@@ -11,11 +11,32 @@ import ConclaveCore
 /// The candidate accepts with one transaction, which deletes the offer, the leader's node and the candidate's node, and
 /// creates a new node with the leader's sequence number. So there is exactly one lowest node at every zxid. The new
 /// term is that transaction's zxid, which is higher than the creation zxids of the waiting candidates. When their turn
-/// comes, they see `handed-over` and re-create their nodes at the same place, so terms still increase. Beside Curator
-/// they rejoin at once instead; see ``TermChange``.
+/// comes, they see `handed-over` and re-create their nodes at the same place, so terms still increase.
+/// ``TermChange`` decides when that record is written.
 package enum HandOver {
     /// The child that records the last hand-over. Its name does not end in a number, so it does not contend.
     package static let recordName = "handed-over"
+
+    /// Commits a transaction that writes the record of an election, and creates the record first if it is missing.
+    /// The record's version is above 0 afterwards.
+    ///
+    /// - Parameter commit: sends the transaction, in which the given operations must not come first.
+    static func writeRecord<R>(
+        _ data: [UInt8], of election: String, acl: [ACL],
+        _ commit: ([WriteOperation]) async throws(ZooKeeperError) -> R
+    ) async throws(ZooKeeperError) -> R {
+        let path = NodePath.text(of: recordName, below: election)
+        let write = WriteOperation.setData(path, data)
+        var exists = true
+        for _ in 0..<RecipeLimits.attempts.value {
+            do throws(ZooKeeperError) {
+                return try await commit(exists ? [write] : [.create(path, [], acl: acl), write])
+            } catch let error where error.path == path && [.noNode, .nodeExists].contains(error.code) {
+                exists.toggle()
+            }
+        }
+        throw ZooKeeperError(.badVersion, path: path, message: "another client changed the node repeatedly")
+    }
 
     /// Deletes the record of an election in the background, if it still has this version.
     ///

@@ -13,9 +13,9 @@ extension LeadershipTerm {
     ///
     /// A candidate of an earlier release can accept only if the hand-over record exists, so the offer creates it. Every
     /// takeover raises the record's version or deletes it. A record with version 0 is therefore not needed afterwards.
-    func offer(to path: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
+    func offer(to path: String, for patience: Duration, _ open: OpenOffer) async throws(ZooKeeperError) -> Bool {
         do {
-            if try await awaitTakeover(by: path, for: patience) { return true }
+            if try await awaitTakeover(by: path, for: patience, open) { return true }
         } catch {
             if !error.isSessionOver { HandOver.removeRecord(of: hold.parent, version: 0, with: hold.client) }
             throw error
@@ -28,7 +28,9 @@ extension LeadershipTerm {
     ///
     /// The transaction of the offer also writes the candidate's own node, with the data that it had. That wakes the
     /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
-    private func awaitTakeover(by path: String, for patience: Duration) async throws(ZooKeeperError) -> Bool {
+    private func awaitTakeover(by path: String, for patience: Duration, _ open: OpenOffer) async throws(ZooKeeperError)
+        -> Bool
+    {
         guard let first = CandidateNode(at: path) else { return false }
         let (hold, acl, record) = (hold, acl, NodePath.text(of: HandOver.recordName, below: hold.parent))
         return try await Attempt.run(hold.client, at: hold.parent) { attempt throws(ZooKeeperError) in
@@ -42,13 +44,13 @@ extension LeadershipTerm {
                     // The record of an earlier hand-over can be reused, because each takeover writes it again.
                 }
                 let deadline = client.runtime.now.advanced(by: patience)
-                var outcome = try await self.make(offer, to: candidate)
+                var outcome = try await self.make(offer, to: candidate, open)
                 // An earlier hand-over may have moved the candidate since the caller listed it.
                 if outcome == .candidateIsGone,
                     let moved = candidate.rejoined(among: try await client.children(of: hold.parent).names)
                 {
                     (candidate, offer) = (moved, self.offerPath(to: moved))
-                    outcome = try await self.make(offer, to: candidate)
+                    outcome = try await self.make(offer, to: candidate, open)
                 }
                 for _ in 0..<Self.requeueLimit where outcome == .latchMayWatch {
                     guard let moved = try await candidate.requeue(under: hold.path, by: deadline, attempt) else {
@@ -57,7 +59,7 @@ extension LeadershipTerm {
                         return false
                     }
                     (candidate, offer) = (moved, self.offerPath(to: moved))
-                    outcome = try await self.make(offer, to: candidate)
+                    outcome = try await self.make(offer, to: candidate, open)
                 }
                 guard outcome == .made else { return false }
                 let remaining = candidate.path == path ? patience : deadline.duration(since: client.runtime.now)
@@ -69,25 +71,9 @@ extension LeadershipTerm {
                     }
                 } while try await attempt.wait(upTo: remaining) != nil
             } catch {
-                guard error.code.isWorthReconnecting else {
-                    attempt.remove(offer)
-                    throw error
-                }
-                try await Self.recover(from: error, attempt, offer)
+                try await attempt.recover(from: error)
             }
-            return try await Self.withdraw(offer, hold, attempt)
-        }
-    }
-
-    private static func recover(
-        from error: ZooKeeperError, _ attempt: Attempt, _ offer: String
-    ) async throws(ZooKeeperError) {
-        do throws(ZooKeeperError) {
-            try await attempt.recover(from: error)
-        } catch let end {
-            // Delete the offer in the background only if the outcome is unknown. A rejected request would fail again.
-            if error.isOutcomeUnknown { attempt.remove(offer) }
-            throw end
+            return try await Self.withdraw(open, hold, attempt)
         }
     }
 
@@ -98,7 +84,10 @@ extension LeadershipTerm {
         return candidate.sibling(name)
     }
 
-    private func make(_ offer: String, to candidate: CandidateNode) async throws(ZooKeeperError) -> OfferOutcome {
+    private func make(_ offer: String, to candidate: CandidateNode, _ open: OpenOffer) async throws(ZooKeeperError)
+        -> OfferOutcome
+    {
+        open.willMake(at: offer)
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
                 let node = try await hold.client.data(at: candidate.path)
@@ -127,19 +116,15 @@ extension LeadershipTerm {
 
     /// Deletes the offer, and returns whether the candidate had already accepted it.
     private static func withdraw(
-        _ offer: String, _ hold: Hold, _ attempt: Attempt
+        _ offer: OpenOffer, _ hold: Hold, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
         while true {
             do throws(ZooKeeperError) {
-                do throws(ZooKeeperError) {
-                    try await hold.client.delete(offer)
-                    return false
-                } catch let error where error.code == .noNode {
-                    // The offer was accepted or never created. If it was accepted, the leader's node is gone too.
-                    return try await hold.client.exists(hold.path) == nil
-                }
+                if try await offer.delete(with: hold.client) { return false }
+                // The offer was accepted or never created. If it was accepted, the leader's node is gone too.
+                return try await hold.client.exists(hold.path) == nil
             } catch {
-                try await recover(from: error, attempt, offer)
+                try await attempt.recover(from: error)
             }
         }
     }

@@ -29,11 +29,12 @@ public final class LeadershipTerm: Sendable {
 
     /// The time until which no other client can lead. Each reply that confirms the session extends it.
     ///
-    /// It lies in the past once the term has ended, and while a hand-over is in progress.
+    /// It lies in the past once the term has ended, and while a candidate may accept a hand-over.
     public var validUntil: ContinuousClock.Instant { hold.validUntil }
 
-    /// Whether this client is still the leader, as far as it can know.
-    public var isLeading: Bool { hold.isHeld }
+    /// Whether this client is still the leader, as far as it can know. It is `false` whenever ``validUntil`` lies in
+    /// the past, which includes a hand-over.
+    public var isLeading: Bool { hold.isValid }
 
     /// Why the term was lost; `nil` while it lasts and after a resignation.
     public var loss: HoldLoss? { hold.loss }
@@ -77,8 +78,8 @@ public final class LeadershipTerm: Sendable {
     /// candidate does not take over, this client remains the leader. Fencing tokens keep increasing across a hand-over.
     ///
     /// If the client directly behind the candidate could be Curator's `LeaderLatch`, the candidate first moves to the
-    /// end of the queue. It stays there if it does not take over. If any other waiting client could be a latch, all
-    /// waiting clients rejoin the election, in any order. `docs/Upgrading.md` says which clients look like a latch.
+    /// end of the queue. It stays there if it does not take over. `docs/Upgrading.md` says which other clients look
+    /// like a latch.
     ///
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.
@@ -86,7 +87,8 @@ public final class LeadershipTerm: Sendable {
     /// - Returns: `true` if the candidate has taken over, which ends this term like ``resign()``. `false` if the
     ///   candidate is gone or has not answered in time.
     /// - Throws: `badArguments` for a candidate of another election or library; `holdLost` if the term had ended;
-    ///   `cancelled`, after which the candidate may still take over.
+    ///   `cancelled`, after which the candidate may still take over. ``isLeading`` then stays `false` until the client
+    ///   has withdrawn the offer in the background. If the candidate was faster, the term is lost.
     /// - Cost: 8 requests for the leader and 5 for the candidate. Each candidate that is waiting now needs 4 more when
     ///   its own term begins.
     public func handOver(
@@ -100,9 +102,11 @@ public final class LeadershipTerm: Sendable {
             throw ZooKeeperError(
                 .badArguments, path: candidate.path, message: "this candidate cannot be handed over to")
         }
-        try await hold.handOver { () async throws(ZooKeeperError) -> Bool in
-            try await self.offer(to: candidate.path, for: timeout)
-        }
+        let offer = OpenOffer()
+        try await hold.handOver(
+            { () async throws(ZooKeeperError) -> Bool in try await self.offer(to: candidate.path, for: timeout, offer)
+            },
+            afterError: offer.withdraw(with:))
         return hold.wasReleased
     }
 

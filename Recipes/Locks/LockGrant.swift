@@ -49,8 +49,8 @@ public final class LockGrant: Sendable {
 
     /// The time until which no other client can take over the lock. Each reply that confirms the session extends it.
     ///
-    /// It lies in the past once the lock is lost or released. It relies on the assumptions about clocks and pauses in
-    /// S5 of `docs/Safety.md`.
+    /// It lies in the past once the lock is lost or released, and during a downgrade, when readers may already have
+    /// entered. It relies on the assumptions about clocks and pauses in S5 of `docs/Safety.md`.
     public var validUntil: ContinuousClock.Instant { hold.validUntil }
 
     /// Whether the lock is held, as far as this client can know: it is neither released nor lost, and the hold window

@@ -20,13 +20,21 @@ extension Hold {
     ///
     /// - Returns: the body's result, or `nil` if the hold was lost and the task is not cancelled.
     func scopeUnlessLost<R>(_ body: () async throws -> R) async throws -> R? {
+        var bodyError: (any Error)?
         do {
-            return try await scope(body)
+            return try await scope {
+                do {
+                    return try await body()
+                } catch {
+                    bodyError = error
+                    throw error
+                }
+            }
         } catch {
             guard latest.loss != nil, !Task.isCancelled else { throw error }
             // A client that is being closed has cancelled the body on purpose.
             guard !client.scopes.isClosing else { return nil }
-            if let cause = (error as? ZooKeeperError)?.underlying, !cause.isCancellation, let recipeTrace {
+            if let cause = bodyError, !cause.isCancellation, let recipeTrace {
                 client.report(
                     cause, of: recipeTrace.recipe, at: recipeTrace.path, "the work threw after the hold was lost")
             }

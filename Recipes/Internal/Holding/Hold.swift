@@ -122,9 +122,9 @@ package final class Hold: Sendable {
         return isValid ? end : .now.advanced(by: .seconds(-1 << 30))
     }
 
-    /// Whether ``validUntil`` is in the future. During a hand-over it is not, because the successor can lead before
-    /// this client hears of it.
-    var isValid: Bool { !replacement.isHandingOver && isHeld }
+    /// Whether ``validUntil`` is in the future. During a hand-over or a downgrade it is not, because the successor or
+    /// a reader can enter before this client hears of it.
+    var isValid: Bool { !replacement.mayHaveAdmittedOthers && isHeld }
 
     /// Whether the hold is live and `node` is the `Stat` of its node.
     func stands(for node: Stat) -> Bool {
@@ -382,9 +382,25 @@ package final class Hold: Sendable {
     }
 
     /// Returns the error for an operation that needed this hold after it had ended.
+    ///
+    /// - Parameter underlying: the error of the body. If it is missing or only a cancellation, an outage that has ended
+    ///   the hold becomes the cause, which makes `isUnavailable` true.
     func lostError(underlying: (any Error)? = nil) -> ZooKeeperError {
         let reason = loss?.description ?? "it had been released"
-        return ZooKeeperError(.holdLost, path: path, message: "the hold has ended: \(reason)", underlying: underlying)
+        var cause = underlying
+        if underlying?.isCancellation ?? true, let outageCode {
+            cause = ZooKeeperError(outageCode, underlying: underlying)
+        }
+        return ZooKeeperError(.holdLost, path: path, message: "the hold has ended: \(reason)", underlying: cause)
+    }
+
+    /// The code of the outage that has ended the hold, or `nil` if the hold has ended for another reason.
+    private var outageCode: ZooKeeperError.Code? {
+        switch loss {
+        case .windowLapsed: .operationTimeout
+        case .sessionOver: client.state == .expired ? .sessionExpired : nil
+        case .nodeRemoved, nil: nil
+        }
     }
 }
 

@@ -6,18 +6,22 @@ import Synchronization
 /// Tracks the operations that delete a hold's node on purpose and put another in its place: a leader's hand-over or
 /// announcement, and a writer's downgrade. Without this state the hold would report those deletions as a loss.
 struct NodeReplacement: ~Copyable, Sendable {
-    fileprivate enum State: UInt8, AtomicRepresentable { case none, handOver, modeChange }
-
-    fileprivate let state = Atomic(State.none)
+    /// The number of hand-overs whose calls are running or have succeeded.
+    fileprivate let handOvers = Atomic(0)
+    /// The number of hand-overs whose offer a candidate may accept or have accepted. An offer can outlast its call.
+    fileprivate let openOffers = Atomic(0)
+    fileprivate let isChangingMode = Atomic(false)
     fileprivate let isRecreationExpected = Atomic(false)
     /// The hold under which the scopes continue after a downgrade.
     fileprivate let successor = Mutex<Hold?>(nil)
 
     /// Whether a hand-over or a downgrade may have deleted the node.
-    var isInProgress: Bool { state.load(ordering: .acquiring) != .none }
+    var isInProgress: Bool { handOvers.load(ordering: .acquiring) > 0 || isChangingMode.load(ordering: .acquiring) }
 
-    /// Whether a candidate may have taken the leader's place.
-    var isHandingOver: Bool { state.load(ordering: .acquiring) == .handOver }
+    /// Whether a candidate may have taken the leader's place, or readers may have joined a writer that downgrades.
+    var mayHaveAdmittedOthers: Bool {
+        openOffers.load(ordering: .acquiring) > 0 || isChangingMode.load(ordering: .acquiring)
+    }
 
     /// Whether an ``Announcement`` may have deleted the node and created it again under the same name.
     var mayRecreateNode: Bool { isRecreationExpected.load(ordering: .acquiring) }
@@ -30,9 +34,9 @@ extension Hold {
     /// Returns whether a replacement explains the removal of the node, which is then no loss. During a hand-over the
     /// hold ends as released. During a downgrade the reply to the transaction decides what happens.
     func handleRemovalByReplacement() -> Bool {
-        let state = replacement.state.load(ordering: .acquiring)
-        if state == .handOver, finish(.released) { monitors.stop() }
-        return state != .none
+        guard replacement.handOvers.load(ordering: .acquiring) > 0 else { return replacement.isInProgress }
+        if finish(.released) { monitors.stop() }
+        return true
     }
 
     /// The hold that has replaced this one through a downgrade inside a scope, or else this hold.
@@ -47,13 +51,32 @@ extension Hold {
     }
 
     /// Runs `body`, which offers the leader's place to a candidate and returns whether the candidate took it. If so,
-    /// the hold ends as released. If `body` returns `false` or throws, the hold continues.
-    func handOver(_ body: () async throws(ZooKeeperError) -> Bool) async throws(ZooKeeperError) {
-        replacement.state.store(.handOver, ordering: .releasing)
+    /// the hold ends as released. Otherwise the hold continues.
+    ///
+    /// If `body` throws, the candidate may still take over. The hold is then not valid until `withdraw` has succeeded
+    /// and the hold's node has been seen afterwards. A cancelled call leaves that work to a background task.
+    ///
+    /// - Parameter withdraw: makes sure that the offer is gone. It is repeated after a lost connection.
+    func handOver(
+        _ body: () async throws(ZooKeeperError) -> Bool, afterError withdraw: @escaping Cleaner.Work
+    ) async throws(ZooKeeperError) {
+        replacement.openOffers.add(1, ordering: .acquiringAndReleasing)
+        replacement.handOvers.add(1, ordering: .acquiringAndReleasing)
         do {
-            guard try await body() else { return cancelReplacement() }
+            guard try await body() else {
+                replacement.openOffers.subtract(1, ordering: .acquiringAndReleasing)
+                return endHandOver()
+            }
         } catch {
-            cancelReplacement()
+            endHandOver()
+            guard !error.isSessionOver else { throw error }
+            let withdrawal = client.cleaner.start { [self] client throws(ZooKeeperError) in
+                try await withdraw(client)
+                // If the node is gone, its monitor ends the hold.
+                guard try await client.exists(path) != nil else { return }
+                replacement.openOffers.subtract(1, ordering: .acquiringAndReleasing)
+            }
+            if error.code != .cancelled { await client.wait(for: withdrawal) }
             throw error
         }
         if finish(.released) { monitors.stop() }
@@ -67,16 +90,15 @@ extension Hold {
     func change(to node: HeldNode, by create: WriteOperation) async throws(ZooKeeperError) -> Hold {
         if Task.isCancelled { throw ZooKeeperError(.cancelled, path: parent) }
         guard
-            replacement.state.compareExchange(expected: .none, desired: .modeChange, ordering: .acquiringAndReleasing)
-                .exchanged
+            !replacement.isChangingMode.exchange(true, ordering: .acquiringAndReleasing)
         else { throw ZooKeeperError(.badArguments, path: path, message: "the hold is changing its mode already") }
         let discard: Cleaner.Work = { client throws(ZooKeeperError) in try await client.deleteIfPresent(node.path) }
         do {
             _ = try await guarded([create, .delete(path, version: nil)])
         } catch {
-            cancelReplacement()
-            if error.code == .holdLost { lose(.nodeRemoved) }
             guard error.isOutcomeUnknown, !error.isSessionOver else {
+                endModeChange()
+                if error.code == .holdLost { lose(.nodeRemoved) }
                 throw error.code == .holdLost ? lostError() : error
             }
             if finish(scopes.isEntered ? .lost(.nodeRemoved) : .released) { monitors.stop() }
@@ -105,9 +127,15 @@ extension Hold {
         return new
     }
 
-    /// Returns to normal monitoring. The node is checked again, because a deletion during the replacement was ignored.
-    private func cancelReplacement() {
-        replacement.state.store(.none, ordering: .releasing)
+    /// Returns to normal monitoring. The node is checked again, because a deletion during the hand-over was ignored.
+    private func endHandOver() {
+        replacement.handOvers.subtract(1, ordering: .acquiringAndReleasing)
+        monitorNode(path)
+    }
+
+    /// Returns to normal monitoring after a rejected downgrade, like ``endHandOver()``.
+    private func endModeChange() {
+        replacement.isChangingMode.store(false, ordering: .releasing)
         monitorNode(path)
     }
 }

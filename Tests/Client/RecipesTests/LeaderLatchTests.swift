@@ -112,7 +112,7 @@ struct LeaderLatchTests {
             #expect(isTaken != isCandidateLatch && term.isLeading == isCandidateLatch)
             #expect(try await latch.watch.fired().kind == .deleted)
             if let chosen { #expect(try await chosen.value.token > term.token) }
-            #expect(try await Self.phantoms(live, client) == [])
+            #expect(try await Self.phantoms(live, client) == (isTaken ? [HandOver.recordName] : []))
         }
     }
 
@@ -162,7 +162,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A hand-over past a latch makes all waiting candidates rejoin, so that tokens rise without a record")
+    @Test("A hand-over past a latch deletes no waiting candidate, and the last of them removes the record")
     func handOverPastLatch() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -173,72 +173,82 @@ struct LeaderLatchTests {
             try await Live.waitUntil(3, contendAt: live.path, with: client)
             let chosen = try await LiveHandOverTests.candidate(live, "chosen")
             try await Live.waitUntil(4, contendAt: live.path, with: client)
-            #expect(try await term.handOver(to: election.candidates()[3], within: .seconds(60)))
+            let before = try await election.candidates()
+            #expect(try await term.handOver(to: before[3], within: .seconds(60)))
             let second = try await chosen.value
             #expect(try await latch.watch.fired().kind == .deleted)
-            #expect(try await client.exists(latch.path) == nil)
-            #expect(try await Self.phantoms(live, client) == [])
+            #expect(try await election.candidates().map(\.path) == [second.path, latch.path, before[2].path])
 
-            // An earlier release leads with the czxid of the node that it waited with.
-            try await Live.waitUntil(2, contendAt: live.path, with: client)
-            #expect(try await election.candidates()[1].token > second.token)
+            // An earlier release renews its term if its node is older than the record.
+            #expect(try await client.exists(live.path + "/handed-over")?.mzxid == second.token.zxid)
+            try await client.delete(latch.path)
             await second.resign()
             #expect(try await passed.value.token > second.token)
+            #expect(try await Self.phantoms(live, client) == [])
+        }
+    }
+
+    @Test("A hand-over to the only waiting candidate leaves no record")
+    func handOverPastNobody() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let chosen = try await LiveHandOverTests.candidate(live, "chosen")
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            #expect(try await term.handOver(to: election.candidates()[1], within: .seconds(60)))
+            #expect(try await chosen.value.token > term.token)
+            #expect(try await Self.phantoms(live, client) == [])
+        }
+    }
+
+    @Test("The leader after an announcement adds no child while a latch waits, and its token is below the latch's")
+    func latchBehindNextLeader() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let first = try await Self.joinAsLatch(live, behind: term.path)
+            let next = try await LiveHandOverTests.candidate(live, "next")
+            try await Live.waitUntil(3, contendAt: live.path, with: client)
+            let last = try await Self.joinAsLatch(live, behind: election.candidates()[2].path)
+            try await term.announce("new")
+            await term.resign()
+            try await client.delete(first.path)
+            let second = try await next.value
+            let waiting = try #require(try await client.exists(last.path))
+            #expect(term.token < second.token && second.token < FencingToken(waiting.czxid))
+            #expect(try await Self.phantoms(live, client) == [])
         }
     }
 
     @Test(
-        "A hand-over deletes the waiting candidates up to the limit, and writes the record for more",
-        arguments: [TermChange.rejoinLimit, TermChange.rejoinLimit + 1])
-    func rejoinLimit(latches: Int) async throws {
+        "An announcement stores its token in the record if the election's node holds other data or is not writable",
+        arguments: [false, true])
+    func occupiedParent(isWritable: Bool) async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            let election = MasterElection(client, at: live.path)
-            let term = try await election.campaign()
-            for _ in 0..<latches {
-                _ = try await client.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
-            }
-            let chosen = try await LiveHandOverTests.candidate(live, "chosen")
-            try await Live.waitUntil(latches + 2, contendAt: live.path, with: client)
-            let candidate = try #require(try await election.candidates(limit: latches + 2).last)
-            #expect(try await term.handOver(to: candidate, within: .seconds(60)))
-            let next = try await chosen.value
-            let others = try await live.names(with: client).count - 1
-            #expect(others == (latches > TermChange.rejoinLimit ? latches + 1 : 0))
-            await next.resign()
-        }
-    }
-
-    @Test("A candidate whose node is deleted more often than a lock's contender tolerates still leads in the end")
-    func oftenPassedOver() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let election = MasterElection(client, at: live.path)
-            let term = try await election.campaign()
-            let passed = try await LiveHandOverTests.candidate(live, "passed")
-            for _ in 0...RecipeLimits.attempts.value {
-                try await Live.waitUntil(2, contendAt: live.path, with: client)
-                try await client.delete(election.candidates()[1].path)
-            }
-            await term.resign()
-            #expect(try await passed.value.token > term.token)
-        }
-    }
-
-    @Test("An announcement keeps other data in the election's node, and warns that it could not store its token")
-    func occupiedParent() async throws {
-        try await Live.run { live in
-            let recorder = ClientRecorder()
-            let client = try await live.connect(options: recorder.options)
-            try await client.create(live.path, Array("mine".utf8))
+            let data = Array((isWritable ? "10.0.0.7" : "").utf8)
+            let withoutWrite = [ACL([.read, .create, .delete, .admin], for: .anyone)]
+            try await client.create(live.path, data, acl: isWritable ? .clientDefault : withoutWrite)
             let election = MasterElection(client, at: live.path)
             let term = try await election.campaign()
             let latch = try await Self.joinAsLatch(live, behind: term.path)
+            let next = try await LiveHandOverTests.candidate(live, "next")
+            try await Live.waitUntil(3, contendAt: live.path, with: client)
             try await term.announce("new")
             #expect(try await latch.watch.fired().kind == .deleted)
-            #expect(try await client.data(at: live.path).bytes == Array("mine".utf8))
-            #expect(try await election.leader()?.identity == "new" && term.isLeading)
-            #expect(recorder.recipes.values.count { $0.level == .warning } == 1)
+            #expect(try await client.data(at: live.path).bytes == data)
+            // A hand-over that is not taken must leave the note in place.
+            #expect(try await !term.handOver(to: election.candidates()[1], within: .milliseconds(20)))
+            let seen = try await election.leader()
+            #expect(seen?.identity == "new" && seen?.token == term.token && term.isLeading)
+
+            let seenByEarlierRelease = FencingToken(try #require(try await client.exists(term.path)).czxid)
+            try await client.deleteIfPresent(latch.path)
+            await term.resign()
+            #expect(try await next.value.token > seenByEarlierRelease)
+            #expect(try await Self.phantoms(live, client) == [])
         }
     }
 

@@ -76,10 +76,125 @@ struct ValidityTests {
             _ = try await live.connect().createProtected(live.path + "/latch-", mode: .ephemeralSequential)
             let candidate = try await election.candidates()[1]
             let wasValid = Shared<Bool?>(nil)
-            let duringOffer = StepTrigger(at: 1) { wasValid.change { $0 = term.validUntil > .now } }
+            let duringOffer = StepTrigger(at: 1) { wasValid.change { $0 = term.validUntil > .now || term.isLeading } }
             #expect(
                 try await !duringOffer.observe { try await term.handOver(to: candidate, within: .milliseconds(20)) })
             #expect(wasValid.value == false && term.validUntil > .now)
+        }
+    }
+
+    /// Starts a hand-over to a new node that never answers, and returns when the offer exists.
+    private func offerToDeafCandidate(
+        _ term: LeadershipTerm, _ live: Live
+    ) async throws -> Task<Bool, any Error> {
+        let other = try await live.connect()
+        _ = try await other.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
+        let candidate = try #require(try await MasterElection(other, at: live.path).candidates().last)
+        let call = Task { try await term.handOver(to: candidate, within: .seconds(600)) }
+        while true {
+            let look = try await other.watchChildren(of: live.path)
+            if look.children.names.contains(where: HandOver.isOffer) { return call }
+            _ = try await look.change.fired()
+        }
+    }
+
+    @Test("A term is valid again when the offer of a cancelled hand-over has been withdrawn")
+    func cancelledHandOver() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let term = try await MasterElection(client, at: live.path).campaign()
+            let call = try await offerToDeafCandidate(term, live)
+            call.cancel()
+            await #expect(throws: ZooKeeperError.self) { try await call.value }
+            await client.cleaner.waitUntilIdle()
+            #expect(term.isLeading && term.validUntil > .now)
+            #expect(try await !live.names(with: client).contains(where: HandOver.isOffer))
+        }
+    }
+
+    @Test(
+        "After a cancelled hand-over a term stays invalid during the withdrawal, and for good if its node has gone",
+        arguments: [false, true])
+    func slowWithdrawal(isTaken: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let withdrawn = OneShot<Void>()
+            await #expect(throws: ZooKeeperError.self) {
+                try await term.hold.handOver(
+                    { () async throws(ZooKeeperError) -> Bool in throw ZooKeeperError(.cancelled) },
+                    afterError: { _ in _ = try? await withdrawn.wait() })
+            }
+            #expect(!term.isLeading && !election.isLeader && term.validUntil < .now)
+            if isTaken { try await client.delete(term.path) }
+            withdrawn.fire(())
+            await client.cleaner.waitUntilIdle()
+            #expect(term.isLeading == !isTaken)
+            if isTaken { #expect(try await term.lost() == .nodeRemoved) }
+        }
+    }
+
+    @Test("A hand-over that fails does not make the term valid while another hand-over is in progress")
+    func concurrentHandOvers() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path)
+            let term = try await election.campaign()
+            let gone = try await client.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
+            let listed = try await election.candidates()[1]
+            try await client.delete(gone.path)
+            let call = try await offerToDeafCandidate(term, live)
+            defer { call.cancel() }
+            #expect(try await !term.handOver(to: listed))
+            #expect(!term.isLeading && term.validUntil < .now)
+        }
+    }
+
+    @Test("A write grant is not valid while its downgrade may have admitted readers")
+    func downgrade() async throws {
+        try await Live.run { live in
+            let lock = ReadWriteLock(try await live.connect(), at: live.path)
+            let write = try await lock.acquireWrite()
+            let wasValid = Shared<Bool?>(nil)
+            let duringRequest = StepTrigger(at: 1) { wasValid.change { $0 = write.validUntil > .now } }
+            let read = try await duringRequest.observe { try await lock.downgrade(write) }
+            #expect(wasValid.value == false && read.validUntil > .now)
+        }
+    }
+
+    @Test("The loss of a lock counts as unavailability after a lapse or an expiry, unless the body has its own error")
+    func lossDuringOutage() async throws {
+        struct Failure: Error {}
+        try await Live.run { live in
+            func error(
+                after lose: @Sendable (Hold) async throws -> Void, throwing own: any Error = CancellationError()
+            ) async throws -> ZooKeeperError? {
+                let lock = DistributedLock(try await live.connect(), at: live.path)
+                do {
+                    try await lock.withLock { grant -> Void in
+                        try await lose(grant.hold)
+                        throw own
+                    }
+                    return nil
+                } catch let error as ZooKeeperError where error.code == .holdLost {
+                    return error
+                }
+            }
+            #expect(try await error(after: { $0.lose(.windowLapsed) })?.isUnavailable == true)
+            let write = ZooKeeperError(.cancelled).afterWrite()
+            let duringWrite = try #require(try await error(after: { $0.lose(.windowLapsed) }, throwing: write))
+            #expect(duringWrite.isUnavailable && duringWrite.isOutcomeUnknown)
+            #expect(try await error(after: { $0.lose(.windowLapsed) }, throwing: Failure())?.underlying is Failure)
+            let expired = try await error(after: { hold in
+                // The loss cancels the body, so the expiry runs in a task of its own.
+                try await Task {
+                    try await Live.expire(hold.client)
+                    await Live.poke(hold.client)
+                }.value
+            })
+            #expect(expired?.isUnavailable == true)
+            #expect(try await error(after: { $0.lose(.nodeRemoved) })?.isUnavailable == false)
         }
     }
 

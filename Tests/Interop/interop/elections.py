@@ -1,7 +1,7 @@
 """Makes each call of a lock or an election beside Curator, kazoo and earlier releases.
 
-After the call, every contender must still get its turn, one at a time, and Curator must list only real candidates.
-docs/CornerCases.md has the table.
+After the call, every contender must still get its turn, one at a time, and Curator must list only real candidates,
+except after a hand-over past a latch. docs/CornerCases.md has the table.
 """
 
 import itertools
@@ -157,10 +157,13 @@ def check_libraries(make_server):
                         description = f"{name} in the {recipe} {order} beside {library}'s {kind}"
                         queue = Queue(server, [entries[letter] for letter in order])
                         expect_equal(call(queue), result, description)
+                        # A hand-over past a latch needs the record, because the latch may be an earlier release.
+                        is_past_latch = library == "curator" and name.startswith("handOver to") and result == "true"
+                        record = ["handed-over"] if is_past_latch else []
                         for _ in queue.turns(description):
                             if library == "curator":
-                                expect_equal(queue.phantoms(), [], f"other children after {description}")
-                        expect_equal(queue.phantoms(), [], f"children that are left after {description}")
+                                expect_equal(queue.phantoms(), record, f"other children after {description}")
+                        expect_equal(queue.phantoms(), record, f"children that are left after {description}")
                         count += 1
                 ours.end()
                 theirs.end()

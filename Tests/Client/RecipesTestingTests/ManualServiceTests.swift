@@ -109,7 +109,8 @@ struct ManualServiceTests {
                 try await leads.wait()
                 throw Failure()
             }
-            await #expect(throws: Failure.self) { [services] in try await services.elected() }
+            let failing = services
+            await #expect(throws: Failure.self) { try await failing.elected() }
             let election = MasterElection(try await servers.connect(), at: "/singletons/billing")
             #expect(try await election.candidates().isEmpty)
         }

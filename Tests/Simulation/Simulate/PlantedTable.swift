@@ -16,8 +16,8 @@ struct PlantedTable {
     /// The runs that find the rarest bugs, which are tried first to save minutes. If a change makes such a run miss its
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
-        "skipsTruncation": 38, "takesFailedSyncForDone": 268, "electsTheStale": 46, "overstaysLease": 247,
-        "votesWithEmptyDisk": 48, "revivesSessions": 42, "removesByName": 58, "closesBeforeRepairs": 132,
+        "skipsTruncation": 38, "takesFailedSyncForDone": 268, "electsTheStale": 18, "overstaysLease": 247,
+        "votesWithEmptyDisk": 48, "revivesSessions": 522, "removesByName": 58, "closesBeforeRepairs": 132,
         "countsRefusals": 58, "handsOnGaps": 182,
     ]
 
@@ -68,9 +68,10 @@ struct PlantedTable {
             arguments.profiles = [.leaders]
         }
         if [.revivesSessions, .countsHoldFromAnswer].contains(PlantedBug(rawValue: bug)) {
+            arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.expiries]
         }
-        if PlantedBug(rawValue: bug) == .trustsEveryFollower { arguments.profiles = [.crashes, .absences] }
+        if PlantedBug(rawValue: bug) == .trustsEveryFollower { arguments.profiles = [.synchronisations] }
         if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
         if PlantedBug(rawValue: bug)?.needsSlowDisks == true { arguments.profiles = [.slowDisks] }
         let runs = arguments.profiles.map { arguments.runner($0) }

@@ -79,7 +79,10 @@ enum SimulateOption {
 
     static var help: String {
         let names: [(String, [String])] = [
-            ("Profiles", FaultProfile.all.map(\.name) + ["leaders", "expiries", "physics", "slow-disks"]),
+            (
+                "Profiles",
+                FaultProfile.all.map(\.name) + ["leaders", "expiries", "synchronisations", "physics", "slow-disks"]
+            ),
             ("Recipes", RecipeFamily.allCases.map(\.rawValue)),
             ("Planted bugs", PlantedBug.allCases.map(\.rawValue)),
             ("  with --recipes", RecipeBug.allCases.filter { !$0.isOfServices }.map(\.rawValue)),
@@ -91,7 +94,7 @@ enum SimulateOption {
 
             \(HelpText.options(of: command))
             \(HelpText.columns(names.map { ($0, $1.joined(separator: ", ")) }, width: 120))
-            `--profile all` leaves out the last four profiles, and `--profile faults` also leaves out none. The
+            `--profile all` leaves out the last five profiles, and `--profile faults` also leaves out none. The
             profile physics has default settings, distance, slow links, proxies and work that takes time. In slow-disks,
             the syncs of all servers take from 1 ms to 3 s. Neither allows a needless election.
 

@@ -50,6 +50,7 @@ package struct FaultPlan: Sendable, Equatable {
         if profile == .slowDisks { return withSlowDisks(using: &random) }
         if profile == .expiries { return expiries(using: &random, safetyMilliseconds) }
         if profile == .leaders { return leaders(using: &random, safetyMilliseconds) }
+        if profile == .synchronisations { return synchronisations(using: &random, safetyMilliseconds) }
         var kinds = profile.kinds.filter { _ in random.chance(perMille: profile.kindsPerMille) }
         if kinds.isEmpty, !profile.kinds.isEmpty { kinds = [profile.kinds[random.index(below: profile.kinds.count)]] }
         guard !kinds.isEmpty else { return .none }
@@ -128,6 +129,34 @@ package struct FaultPlan: Sendable, Equatable {
             add(random.chance(perMille: 500) ? .pauseClient : .isolateClient, at: time + 100, lasting: 700...4_500)
         }
         return FaultPlan(faults: faults)
+    }
+
+    /// One of three servers misses some writes, and the other two crash. The lagging server returns with one of them, and
+    /// both crash at about the time when it catches up. It then meets the third server first.
+    private static func synchronisations(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
+        var faults: [PlannedFault] = []
+        func away(_ server: Int, from start: Int64, to end: Int64) {
+            faults.append(
+                PlannedFault(
+                    random.chance(perMille: 500) ? .kill : .powerLoss, atMilliseconds: start,
+                    lastsMilliseconds: end - start, target: .server(server % 3), choice: random.next()))
+        }
+        var time = random.between(400...800)
+        while time < safetyMilliseconds {
+            let lagging = random.index(below: 3)
+            let leading = lagging + 1 + random.index(below: 2)
+            let third = 2 * lagging + 3 - leading
+            let outage = time + random.between(50...400)
+            let back = outage + random.between(10...100)
+            let crash = back + random.between(50...600)
+            away(lagging, from: time, to: back)
+            away(leading, from: outage, to: back)
+            away(third, from: outage, to: crash + 10)
+            away(lagging, from: crash, to: crash + 10)
+            away(leading, from: crash, to: crash + 800)
+            time = crash + random.between(1_200...1_600)
+        }
+        return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds })
     }
 
     /// Two servers go one after the other and come back the other way round. Whoever leads goes just before the one comes back,
@@ -223,6 +252,9 @@ package struct FaultProfile: Sendable, Equatable {
     /// Clients that return at about the moment at which their sessions expire: see ``FaultPlan``.
     package static let expiries = FaultProfile("expiries", [.slowNetwork, .pauseClient, .isolateClient])
 
+    /// Crashes in the middle of a new leader's first synchronisation: see ``FaultPlan``.
+    package static let synchronisations = FaultProfile("synchronisations", [.kill, .powerLoss])
+
     /// For runs with ``Physics``, in which a quorum is always well: see ``Stability``.
     package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
     /// For runs with ``SlowSyncs``.
@@ -243,6 +275,6 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders, .expiries, .physics, .slowDisks]).first { $0.name == name }
+        (all + [.leaders, .expiries, .synchronisations, .physics, .slowDisks]).first { $0.name == name }
     }
 }

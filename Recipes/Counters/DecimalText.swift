@@ -24,25 +24,17 @@ enum DecimalText {
         return isMarked ? bytes.dropLast() : bytes
     }
 
-    private static func matches(_ bytes: [UInt8]) -> Bool { isNumber(bytes) || beginsWithNumber(bytes) }
-
     private static func isBlank(_ byte: UInt8) -> Bool { " \t\r\n".utf8.contains(byte) }
 
     private static func isDigit(_ byte: UInt8) -> Bool { (0x30...0x39).contains(byte) }
 
-    /// Returns whether the bytes are a line of printable ASCII that begins with a digit, possibly after a quote or a
-    /// sign, such as `10ms`. Other text is not refused, because every refused form is also an integer that an earlier
-    /// release may have stored.
-    private static func beginsWithNumber(_ bytes: [UInt8]) -> Bool {
-        var text = bytes.dropFirst(bytes.first.map("\"'+-".utf8.contains) == true ? 1 : 0)
-        while let last = text.last, "\r\n".utf8.contains(last) { text.removeLast() }
-        return text.first.map(isDigit) == true && text.allSatisfy { (0x20...0x7E).contains($0) }
-    }
-
-    /// Returns whether the bytes are digits, possibly with a sign, separators, an exponent and surrounding blanks.
-    private static func isNumber(_ bytes: [UInt8]) -> Bool {
-        var text = bytes.drop(while: isBlank)
+    /// Returns whether the bytes are digits, possibly with a sign, separators, an exponent, quotes, surrounding blanks
+    /// and a C string's terminator. Other text is not refused, because every refused form is also an integer that an
+    /// earlier release may have stored.
+    private static func matches(_ bytes: [UInt8]) -> Bool {
+        var text = bytes.dropLast(bytes.last == 0 ? 1 : 0).drop(while: isBlank)
         while let last = text.last, isBlank(last) { text.removeLast() }
+        if text.first == UInt8(ascii: "\""), text.last == text.first { text = text.dropFirst().dropLast() }
         let parts = text.split(maxSplits: 1, omittingEmptySubsequences: false) { "eE".utf8.contains($0) }
         return parts.allSatisfy { part in
             let digits = part.dropFirst(part.first.map("+-".utf8.contains) == true ? 1 : 0)

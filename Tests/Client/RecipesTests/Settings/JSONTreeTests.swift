@@ -128,7 +128,7 @@ struct JSONTreeTests {
         "Decimal text of any length is refused as a binary integer",
         arguments: [
             "7", "100", "1000", "-100", "100\n", " 10 ", "1.50", "1e10", "10485760", "100,000\n", "123456789",
-            "10ms", "100%", "\"10\"", "0x10", "-5ms", "10s\n", "1 000 00",
+            "\"10\"", "100\0",
         ])
     func decimalText(text: String) {
         let bytes = Array(text.utf8)

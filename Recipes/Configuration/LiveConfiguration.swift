@@ -27,6 +27,7 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// It completes stored values from the default, and uses the same validation and history. It has no backup file.
     public let shared: SharedConfiguration<Value>
 
+    @usableFromInline let storage: LiveValue<Value>
     private let follower: LiveFollower<Value>
     private let task: Task<Void, Never>
 
@@ -55,13 +56,15 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
             acl: acl, coding: coding, hasDefault: true)
         let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
         self.follower = follower
+        storage = follower.value
         task = Task.detached(executorPreference: client.runtime.executor) { await follower.run() }
     }
 
     deinit { task.cancel() }
 
     /// The newest valid value, or the default.
-    public var value: Value { follower.value.withLock { $0 } }
+    @inlinable
+    public var value: Value { storage.current }
 
     /// The revision that ``value`` comes from, or `nil` while it is the default.
     ///

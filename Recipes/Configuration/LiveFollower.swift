@@ -7,7 +7,7 @@ import Synchronization
 /// The loop's task holds this object and not the setting, so that releasing the setting can cancel the task.
 final class LiveFollower<Value: ConfigurationValue>: Sendable {
     let fallback: Value
-    let value: Mutex<Value>
+    let value: LiveValue<Value>
     let revision: Mutex<ConfigurationRevision<Value>?>
     /// Repeats the cache's status once the changes before it have been decoded. It holds no nodes.
     let progress: CacheCore
@@ -23,7 +23,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
         progress = CacheCore(path: shared.path, of: shared.sessions)
         backup = backupFile.map { ConfigurationBackup(file: $0, of: shared.path, shared.sessions) }
         let saved = backup.flatMap(shared.revision(in:))
-        value = Mutex(saved?.value ?? fallback)
+        value = LiveValue(saved?.value ?? fallback)
         revision = Mutex(saved)
     }
 
@@ -80,7 +80,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
     private func adopt(_ new: ConfigurationRevision<Value>?) {
         revision.withLock { revision in
             revision = new
-            value.withLock { $0 = new?.value ?? fallback }
+            value.replace(with: new?.value ?? fallback)
         }
     }
 }

@@ -17,8 +17,8 @@ struct PlantedTable {
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
         "skipsTruncation": 38, "takesFailedSyncForDone": 268, "electsTheStale": 18, "overstaysLease": 247,
-        "votesWithEmptyDisk": 48, "revivesSessions": 522, "removesByName": 58, "closesBeforeRepairs": 132,
-        "countsRefusals": 58, "handsOnGaps": 182,
+        "votesWithEmptyDisk": 48, "revivesSessions": 522, "removesByName": 44, "closesBeforeRepairs": 132,
+        "countsRefusals": 267, "handsOnGaps": 182, "trustsEveryFollower": 56,
     ]
 
     let arguments: SimulateArguments

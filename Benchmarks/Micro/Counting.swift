@@ -31,7 +31,7 @@ enum Counting {
             if (try? output(of: ["strip", "--strip-debug", "-o", bare, command[0]])) != nil { command[0] = bare }
             command =
                 [
-                    valgrind, "--tool=callgrind", "--quiet", "--callgrind-out-file=\(dump)",
+                    valgrind, "--tool=callgrind", "--quiet", "--callgrind-out-file=\(dump)", "--separate-threads=yes",
                     "--zero-before=benchmark_count_begin", "--dump-before=benchmark_count_end",
                 ] + command
         }
@@ -42,8 +42,8 @@ enum Counting {
             }
             var instructions: Double?
             if CallgrindOutput.valgrind != nil {
-                // Each mark wrote one dump, numbered from 1.
-                let text = (try? String(contentsOfFile: "\(dump).\(index + 1)", encoding: .utf8)) ?? ""
+                // Each mark wrote one dump, numbered from 1. Only the first thread runs the cases.
+                let text = (try? String(contentsOfFile: "\(dump).\(index + 1)-01", encoding: .utf8)) ?? ""
                 guard let sum = CallgrindOutput.instructions(in: text) else {
                     throw MicroError("callgrind counted nothing for \(one.name)")
                 }

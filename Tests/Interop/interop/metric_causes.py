@@ -4,6 +4,7 @@ import contextlib
 import os
 import resource
 import socket
+import struct
 import sys
 import time
 from pathlib import Path
@@ -133,6 +134,8 @@ def slow_disk(reader):
         client.post(jute.EXISTS, jute.path_watch_("/"))
         post_writes(leaver, 3)
         reader.see(server, outstanding_requests=5)
+        # After an orderly close the client might still be reading, so only a reset ends its requests.
+        leaver.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         leaver.close()
         waited = reader.scrape(server)["conclave_disk_wait_seconds"]
         reader.see(server, outstanding_requests=2, conclave_disk_wait_seconds=Between(waited + 0.25, 2 * PATIENCE))

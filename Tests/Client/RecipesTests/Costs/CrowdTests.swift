@@ -27,12 +27,14 @@ struct CrowdTests {
             let (holders, tokens) = (Shared(0), Shared<[FencingToken]>([]))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for number in 0..<500 {
-                    let lock = DistributedLock(sessions[number % processes].client, at: live.path)
+                    let client = sessions[number % processes].client
+                    let lock = DistributedLock(client, at: live.path)
                     group.addTask {
                         try await lock.withLock { grant in
                             holders.change { $0 += 1 }
                             tokens.change { $0.append(grant.token) }
-                            await Task.yield()
+                            // Two round trips of work give the other session time to set its watch.
+                            for _ in 0..<2 { _ = try await client.exists(live.path) }
                             #expect(holders.change { exchange(&$0, with: 0) } == 1)
                         }
                     }

@@ -103,10 +103,17 @@ public final class LeadershipTerm: Sendable {
                 .badArguments, path: candidate.path, message: "this candidate cannot be handed over to")
         }
         let offer = OpenOffer()
-        try await hold.handOver(
-            { () async throws(ZooKeeperError) -> Bool in try await self.offer(to: candidate.path, for: timeout, offer)
-            },
-            afterError: offer.withdraw(with:))
+        do throws(ZooKeeperError) {
+            try await hold.handOver(
+                { () async throws(ZooKeeperError) -> Bool in
+                    try await self.offer(to: candidate.path, for: timeout, offer)
+                }, afterError: offer.withdraw(with:))
+        } catch {
+            guard error.code == .sessionExpired else { throw error }
+            // A request can learn of the expiry before the hold does.
+            throw ZooKeeperError(
+                .holdLost, path: hold.path, message: "the hold has ended: the session has expired", underlying: error)
+        }
         return hold.wasReleased
     }
 

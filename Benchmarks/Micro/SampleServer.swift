@@ -31,9 +31,9 @@ struct SampleServer {
     }
 
     init(_ make: (ServerMachine, Instant) -> ReplicaMachine) throws {
-        var store = Store(disk: MemoryDisk(), dataDirectory: "/data", logDirectory: "/data")
+        var recovery = Recovery(disk: MemoryDisk(), dataDirectory: "/data", logDirectory: "/data")
         var loader = TreeLoader(options: TreeOptions())
-        _ = try store.recover(into: &loader)
+        let store = try recovery.open(into: &loader).store
         var options = ServerOptions()
         options.turnNanoseconds = nil
         replica = make(

@@ -16,13 +16,14 @@ private struct CountingTarget: RecoveryTarget {
 
 /// A store on a disk in memory, and the number of the next transaction.
 struct SampleStore {
-    var store = Store(disk: MemoryDisk(), dataDirectory: "/data", logDirectory: "/data")
+    var store: Store<MemoryDisk>
     private var next: UInt32 = 1
     private var batch = LogBatch()
 
     init() throws {
         var target = CountingTarget()
-        _ = try store.recover(into: &target)
+        var recovery = Recovery(disk: MemoryDisk(), dataDirectory: "/data", logDirectory: "/data")
+        store = try recovery.open(into: &target).store
     }
 
     mutating func append(_ count: Int) throws {
@@ -63,9 +64,9 @@ let logCases: [MicroCase] = [
         try sample.store.close()
         let disk = sample.store.disk
         return {
-            var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data")
+            var recovery = Recovery(disk: disk, dataDirectory: "/data", logDirectory: "/data")
             var target = CountingTarget()
-            _ = try store.recover(into: &target)
+            var store = try recovery.open(into: &target).store
             store.closeFiles()
             guard target.replayed == 1_024 else { throw MicroError("\(target.replayed) of 1,024 were replayed") }
         }

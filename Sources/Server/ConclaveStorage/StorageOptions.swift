@@ -18,7 +18,7 @@ package struct StorageOptions: Sendable {
     package var logSizeLimitBytes: Int64?
     /// Whether an append waits for the sync. If not, acknowledged writes can be lost in a power failure ("forceSync").
     package var forceSync = true
-    /// How many valid snapshots ``Store/purge()`` leaves, at least 1 ("autopurge.snapRetainCount").
+    /// How many valid snapshots ``SnapshotStore/purge(_:)`` leaves, at least 1 ("autopurge.snapRetainCount").
     package var retainSnapshots = 3
     /// An empty data directory may be started as a new, empty database ("db.autocreate").
     package var autoCreate = true

@@ -10,7 +10,6 @@ import Testing
         "ConclaveServer.EnsembleSettings": .init(properties: 28, "One property for each configuration key."),
         "ConclaveServer.SecuritySettings": .init(properties: 29, "One property for each configuration key."),
         "ConclaveServer.ServerConfiguration": .init(properties: 56, "Public API, with a property for each key."),
-        "ConclaveStorage.Store": .init(lines: 1_250, "Log, snapshots and recovery keep one directory consistent."),
         "ConclaveTree.DataTree": .init(lines: 1_100, "Reads, apply and snapshots work on the same node storage."),
     ]
 

@@ -80,9 +80,9 @@ struct LineageTests {
         let old = ring.disk(1)
         try ring.write(5...6)
         try ring.crash(1) {
-            var store = Store(disk: old.afterCleanEnd(), dataDirectory: "/data", logDirectory: "/data")
-            try store.save(HistoryRecord(.settled(HistoryID(random: 0xAB)), .ensemble))
-            $0 = store.disk
+            var volume = Volume(disk: old.afterCleanEnd())
+            try HistoryRecord(.settled(HistoryID(random: 0xAB)), .ensemble).publish(in: "/data/version-2", &volume)
+            $0 = volume.disk
             for name in ["acceptedEpoch", "currentEpoch"] {
                 $0.put(Array("10001".utf8), at: SimulatedDisk.folder + name)
             }
@@ -207,9 +207,9 @@ struct LineageTests {
         var ring = try ReplicaRing.written()
         let id = try #require(ring.nodes[0].historyID)
         try ring.crash(1) {
-            var store = Store(disk: $0, dataDirectory: "/data", logDirectory: "/data")
-            try store.save(HistoryRecord(.settled(HistoryID(random: 0xAB)), .alone))
-            $0 = store.disk
+            var volume = Volume(disk: $0)
+            try HistoryRecord(.settled(HistoryID(random: 0xAB)), .alone).publish(in: "/data/version-2", &volume)
+            $0 = volume.disk
         }
         ring.advance(milliseconds: 2_000)
         #expect(ring.allServe(1...4) && ids(ring) == [id])

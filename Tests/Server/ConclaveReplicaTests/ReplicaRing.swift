@@ -105,9 +105,9 @@ struct ReplicaRing {
         storage.preallocateBytes = 4_096
         var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: disk)
         _ = try decisions.carryOut(hasOtherVoters: configuration.voters.count > 1, seed: storage.seed)
-        var store = Store(disk: decisions.disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
+        var recovery = Recovery(disk: decisions.disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var loader = TreeLoader(options: TreeOptions(), keepingRecent: 100)
-        let found = try store.recover(member: options.myID.rawValue, into: &loader)
+        let (store, found) = try recovery.open(member: options.myID.rawValue, into: &loader)
         let (recovered, epochs) = (found.recovered, found.epochs)
         let server = ServerMachine(options: serverOptions, tree: loader.tree, commandWords: [], at: moment)
         var node = ReplicaMachine(

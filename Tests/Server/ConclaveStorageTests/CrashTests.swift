@@ -122,10 +122,11 @@ import Testing
     ) throws {
         var disk = disk
         disk.capturesCrashes = nested != nil
-        var store = History.store(disk, options: setup.options, logs: setup.logs)
+        var recovery = History.recovery(disk, options: setup.options, logs: setup.logs)
         var target = ModelTarget()
+        var store: Store<SimulatedDisk>
         let recovered: Recovered
-        do { recovered = try store.recover(into: &target) } catch {
+        do { (store, recovered) = try recovery.open(into: &target) } catch {
             Issue.record("\(context): the start failed: \(error)")
             return
         }

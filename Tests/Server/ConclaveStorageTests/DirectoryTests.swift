@@ -125,14 +125,11 @@ import Testing
     @Test("The server's number is the first line of its file")
     func serverID() throws {
         var disk = SimulatedDisk()
-        var (store, _, _) = try History.recover(disk)
-        #expect(try store.serverID() == nil)
+        #expect(try MemberFiles.serverID(in: History.folder, on: disk) == nil)
         disk.put(text("  17 \nmore"), at: "/data/myid")
-        store = History.store(disk)
-        #expect(try store.serverID() == 17)
+        #expect(try MemberFiles.serverID(in: History.folder, on: disk) == 17)
         disk.put(text("seventeen"), at: "/data/myid")
-        store = History.store(disk)
-        #expect(storageError { _ = try store.serverID() }?.code == .layout)
+        #expect(storageError { _ = try MemberFiles.serverID(in: History.folder, on: disk) }?.code == .layout)
     }
 
     @Test("Names of files mean what the reference means by them")

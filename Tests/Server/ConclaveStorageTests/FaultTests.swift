@@ -27,24 +27,31 @@ import Testing
             var disk = fresh
             disk.failures = [operation: .other(errno: 5)]
             var promised = Zxid.zero
-            var store = History.store(disk)
+            var recovery = History.recovery(disk)
+            var store: Store<SimulatedDisk>?
             var target = ModelTarget()
             do throws(StorageError) {
-                _ = try store.recover(into: &target)
-                try work(&store, promised: &promised)
+                var opened = try recovery.open(into: &target).store
+                defer { store = opened }
+                try work(&opened, promised: &promised)
                 continue
             } catch {
                 #expect(error.code == .disk)
                 failed += 1
             }
-            let before = store.disk.operationCount
-            let next = storageError { _ = try store.append(History.batch(30...30)) }
-            #expect(next?.code == .stopped, "operation \(operation)")
-            #expect(storageError { _ = try store.purge() }?.code == .stopped)
-            #expect(storageError { _ = try store.recover(into: &target) }?.code == .stopped)
-            #expect(store.disk.operationCount == before)
+            let before = (store?.disk ?? recovery.disk).operationCount
+            if store == nil {
+                #expect(
+                    storageError { _ = try recovery.open(into: &target) }?.code == .stopped, "operation \(operation)")
+            } else {
+                let next = storageError { _ = try store?.append(History.batch(30...30)) }
+                #expect(next?.code == .stopped, "operation \(operation)")
+                #expect(storageError { _ = try store?.purge() }?.code == .stopped)
+                #expect(storageError { _ = try store?.recover(into: &target) }?.code == .stopped)
+            }
+            #expect((store?.disk ?? recovery.disk).operationCount == before)
             for survival in [Survival.nothing, .some, .processOnly] {
-                let image = store.disk.afterCrash(survival, seed: UInt64(operation))
+                let image = (store?.disk ?? recovery.disk).afterCrash(survival, seed: UInt64(operation))
                 let (_, after, recovered) = try History.recover(image)
                 #expect(recovered.lastZxid >= promised, "operation \(operation), \(survival)")
                 #expect(after.holdsExactly(through: recovered.lastZxid), "operation \(operation), \(survival)")
@@ -61,17 +68,19 @@ import Testing
             var disk = fresh
             disk.failures = [operation: .other(errno: 5)]
             var promised = Zxid.zero
-            var store = History.store(disk)
+            var recovery = History.recovery(disk)
+            var store: Store<SimulatedDisk>?
             var target = ModelTarget()
             do throws(StorageError) {
-                _ = try store.recover(into: &target)
-                try work(&store, promised: &promised)
+                var opened = try recovery.open(into: &target).store
+                defer { store = opened }
+                try work(&opened, promised: &promised)
                 continue
             } catch {
                 failed += 1
             }
             // The process starts again on what the system still has in memory, and goes on.
-            var (next, _, found) = try History.recover(store.disk.afterCrash(.processOnly, seed: 1))
+            var (next, _, found) = try History.recover((store?.disk ?? recovery.disk).afterCrash(.processOnly, seed: 1))
             let first = max(found.lastZxid, .zero).rawValue + 1
             promised = try next.append(History.batch(first...(first + 2))).through
             let (_, after, last) = try History.recover(next.disk.afterCrash(.nothing, seed: 1))
@@ -105,15 +114,17 @@ import Testing
             var disk = SimulatedDisk()
             disk.capacity = capacity
             var promised = Zxid.zero
-            var store = History.store(disk)
+            var recovery = History.recovery(disk)
+            var store: Store<SimulatedDisk>?
             var target = ModelTarget()
             do throws(StorageError) {
-                _ = try store.recover(into: &target)
-                try work(&store, promised: &promised)
+                var opened = try recovery.open(into: &target).store
+                defer { store = opened }
+                try work(&opened, promised: &promised)
             } catch {
                 #expect(error.code == .full, "\(error)")
             }
-            var image = store.disk.afterCrash(.some, seed: UInt64(capacity))
+            var image = (store?.disk ?? recovery.disk).afterCrash(.some, seed: UInt64(capacity))
             image.capacity = nil
             let (_, after, recovered) = try History.recover(image)
             #expect(recovered.lastZxid >= promised)

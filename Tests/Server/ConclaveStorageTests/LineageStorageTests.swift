@@ -15,8 +15,8 @@ import Testing
     {
         var options = History.options
         options.seed = seed
-        var (store, target) = (History.store(disk, options: options, logs: logs), ModelTarget())
-        let found = try store.recoverStandalone(into: &target)
+        var (recovery, target) = (History.recovery(disk, options: options, logs: logs), ModelTarget())
+        var (store, found) = try recovery.openStandalone(into: &target)
         _ = try store.append(History.batch(store.lastZxid.rawValue + 1...store.lastZxid.rawValue + 1))
         try store.close()
         disk = store.disk.afterCleanEnd()
@@ -33,8 +33,8 @@ import Testing
         for bit in stride(from: 0, to: try #require(disk.contents(of: path)).count * 8, by: 5) {
             var (damaged, target) = (disk, ModelTarget())
             damaged.flipBit(bit, in: path)
-            var store = History.store(damaged)
-            #expect(try store.recover(member: 1, into: &target).lineage.record == nil)
+            var recovery = History.recovery(damaged)
+            #expect(try recovery.open(member: 1, into: &target).found.lineage.record == nil)
         }
     }
 
@@ -49,8 +49,8 @@ import Testing
 
     @Test("A member's files stand alone only when a person says so, and then as another history")
     func member() throws {
-        var (store, target) = (History.store(SimulatedDisk()), ModelTarget())
-        _ = try store.recover(member: 1, into: &target)
+        var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
+        var store = try recovery.open(member: 1, into: &target).store
         try store.setAcceptedEpoch(1)
         try store.save(HistoryRecord(.settled(HistoryID(random: 7)), .ensemble))
         try store.setCurrentEpoch(1)
@@ -69,14 +69,14 @@ import Testing
         "A member does not become the only voter by a shorter list, unless it has never met another",
         arguments: [false, true])
     func ownLineOnly(hasMet: Bool) throws {
-        var (store, target) = (History.store(SimulatedDisk()), ModelTarget())
-        _ = try store.recover(member: 1, into: &target)
+        var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
+        var store = try recovery.open(member: 1, into: &target).store
         try store.setAcceptedEpoch(1)
         try store.save(HistoryRecord(.settled(HistoryID(random: 7)), .ensemble, met: hasMet ? [2] : []))
         try store.setCurrentEpoch(1)
-        (store, target) = (History.store(store.disk.afterCleanEnd()), ModelTarget())
-        let found = try store.recover(member: 1, into: &target)
-        #expect(((try? store.checkMayVoteAlone(with: found)) == nil) == hasMet)
+        (recovery, target) = (History.recovery(store.disk.afterCleanEnd()), ModelTarget())
+        let found = try recovery.open(member: 1, into: &target).found
+        #expect(((try? recovery.checkMayVoteAlone(with: found)) == nil) == hasMet)
     }
 
     @Test("A cut that finds no room leaves nothing behind, and everything as it was")

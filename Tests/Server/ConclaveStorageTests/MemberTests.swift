@@ -16,8 +16,8 @@ import Testing
         var found = MemberData()
 
         init(_ disk: SimulatedDisk) throws {
-            store = History.store(disk)
-            found = try store.recover(member: 1, into: &target)
+            var recovery = History.recovery(disk)
+            (store, found) = try recovery.open(member: 1, into: &target)
         }
 
         var hasEverything: Bool { found.soundness == .whole && target.zxids == zxids }

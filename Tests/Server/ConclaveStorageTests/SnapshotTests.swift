@@ -45,7 +45,7 @@ import Testing
         }
         #expect(store.disk.contents(of: History.snapshot(4)) == nil)
         try store.finishSnapshot(digest: (Zxid(rawValue: 4), TreeDigest(value: 99)))
-        #expect(store.newestSnapshot == Zxid(rawValue: 4))
+        #expect(store.disk.contents(of: History.snapshot(4)) != nil)
         let (_, target, recovered) = try History.recover(store.disk.afterCrash(.nothing, seed: 0))
         #expect(recovered.snapshot == "snapshot.4")
         #expect(recovered.replayed == 2)

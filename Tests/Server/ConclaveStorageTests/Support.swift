@@ -1,9 +1,10 @@
 import ConclaveCore
 import ConclaveSimulator
-import ConclaveStorage
 import ConclaveWire
 import Foundation
 import Testing
+
+@testable import ConclaveStorage
 
 /// Files captured from the reference.
 enum Vector {
@@ -122,18 +123,18 @@ enum History {
         return writer.bytes
     }
 
-    static func store(
+    static func recovery(
         _ disk: SimulatedDisk, options: StorageOptions = options, logs: String = folder
-    ) -> Store<SimulatedDisk> {
-        Store(disk: disk, dataDirectory: folder, logDirectory: logs, options: options)
+    ) -> Recovery<SimulatedDisk> {
+        Recovery(disk: disk, dataDirectory: folder, logDirectory: logs, options: options)
     }
 
     static func recover(
         _ disk: SimulatedDisk, options: StorageOptions = options, logs: String = folder
     ) throws -> (store: Store<SimulatedDisk>, target: ModelTarget, recovered: Recovered) {
-        var store = store(disk, options: options, logs: logs)
+        var recovery = recovery(disk, options: options, logs: logs)
         var target = ModelTarget()
-        let recovered = try store.recover(into: &target)
+        let (store, recovered) = try recovery.open(into: &target)
         return (store, target, recovered)
     }
 
@@ -169,7 +170,53 @@ func storageError(_ body: () throws -> Void) -> StorageError? {
     } catch { return error as? StorageError }
 }
 
+/// Shorthands for the jobs that a server gives to its background thread, and for reading the epoch files.
 extension Store {
+    mutating func sealSnapshot(digest: (zxid: Zxid, digest: TreeDigest)?) throws(StorageError) {
+        let logged = lastZxid
+        try withSnapshots { snapshots, volume throws(StorageError) in
+            try snapshots.seal(digest: digest, logged: logged, &volume)
+        }
+    }
+
+    mutating func checkSnapshot(limitBytes: Int) throws(StorageError) -> Bool {
+        try withSnapshots { snapshots, volume throws(StorageError) in
+            try snapshots.check(limitBytes: limitBytes, &volume)
+        }
+    }
+
+    mutating func abandonSnapshot() throws(StorageError) {
+        try withSnapshots { snapshots, volume throws(StorageError) in try snapshots.abandon(&volume) }
+    }
+
+    mutating func purge() throws(StorageError) -> [String] {
+        try withSnapshots { snapshots, volume throws(StorageError) in try snapshots.purge(&volume) }
+    }
+
+    mutating func historySizes(behind zxid: Zxid) throws(StorageError) -> (logBytes: Int64, snapshotBytes: Int64)? {
+        try withSnapshots { snapshots, volume throws(StorageError) in try snapshots.historySizes(behind: zxid, &volume)
+        }
+    }
+
+    mutating func isHistoryComplete(behind zxid: Zxid) throws(StorageError) -> Bool {
+        try withSnapshots { snapshots, volume throws(StorageError) in
+            try snapshots.isHistoryComplete(behind: zxid, &volume)
+        }
+    }
+
+    mutating func history(after: Zxid, through: Zxid, limitBytes: Int) throws(StorageError) -> [Proposal]? {
+        try withSnapshots { snapshots, volume throws(StorageError) in
+            try snapshots.history(after: after, through: through, limitBytes: limitBytes, &volume)
+        }
+    }
+
+    mutating func readEpochs() throws(StorageError) -> StoredEpochs {
+        var files = MemberFiles<D>(DataDirectory(dataDirectory: History.folder, logDirectory: History.folder))
+        var volume = Volume(disk: disk)
+        defer { disk = volume.disk }
+        return try files.readEpochs(lastZxid: lastZxid, &volume)
+    }
+
     /// Seals, checks and publishes the snapshot in one call.
     mutating func finishSnapshot(digest: (zxid: Zxid, digest: TreeDigest)?) throws(StorageError) {
         try sealSnapshot(digest: digest)

@@ -39,8 +39,7 @@ package struct RestoredDirectory: Sendable {
                 .layout, file: folder, "holds data (\(name)), which a restore never overwrites; move the folder aside")
         }
         guard let serverID else { return }
-        var store = Store(disk: disk, dataDirectory: path, logDirectory: path)
-        if let found = try store.serverID(), found != serverID {
+        if let found = try MemberFiles.serverID(in: path, on: disk), found != serverID {
             throw StorageError(.layout, file: path, "belongs to server \(found), not to server \(serverID)")
         }
     }

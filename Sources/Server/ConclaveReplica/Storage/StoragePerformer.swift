@@ -4,32 +4,37 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Performs the storage requests of a ``ReplicaMachine``. Its calls block, so the log and the background jobs each have
-/// a performer on a separate thread.
-package struct StoragePerformer<D: Disk> {
+/// Performs the storage requests of a ``ReplicaMachine`` on the thread that calls it.
+package protocol StoragePerforming: SendableMetatype {
+    /// - Returns: the report for the machine; `nil` if the request has none.
+    /// - Throws: a storage error, after which the server must stop.
+    mutating func perform(_ request: StorageRequest) throws(StorageError) -> StorageReport?
+
+    /// Closes every file without writing or cleaning up anything, as if the process had exited.
+    mutating func closeFiles()
+}
+
+/// Performs any storage request on the open store. Its calls block, so a server gives it the log's requests and runs
+/// the background jobs on a separate thread, with a ``BackgroundPerformer``.
+package struct StoragePerformer<D: Disk>: StoragePerforming {
     package var store: Store<D>
     private let treeOptions: TreeOptions
-    private let ensemble: EnsembleOptions
-    private let rules: StorageRules
+    private let jobs: BackgroundJobs
     private var bytesUntilMeasurement = 0
 
-    /// - Parameter store: a store that has completed recovery.
     package init(_ store: Store<D>, for replica: borrowing ReplicaMachine) {
         self.store = store
         treeOptions = replica.tree.options
-        ensemble = replica.options
-        rules = replica.member.storage.rules
+        jobs = BackgroundJobs(ensemble: replica.options, rules: replica.member.storage.rules)
     }
 
     /// Returns a second performer, which runs background jobs concurrently with this one.
-    package func forBackgroundJobs(on disk: D) -> StoragePerformer {
-        var other = self
-        other.store = store.companion(on: disk)
-        return other
+    package func forBackgroundJobs(on disk: D) -> BackgroundPerformer<D> {
+        BackgroundPerformer(store.companion(), on: disk, jobs: jobs)
     }
 
-    /// - Returns: the report for the machine; `nil` if the request has none.
-    /// - Throws: a storage error, after which the server must stop.
+    package mutating func closeFiles() { store.closeFiles() }
+
     package mutating func perform(_ request: StorageRequest) throws(StorageError) -> StorageReport? {
         switch request {
         case .append(let batch):
@@ -51,13 +56,15 @@ package struct StoragePerformer<D: Disk> {
             try store.noteCommitted(zxid)
             return nil
         case .reload(let zxid): return try reload(truncatingTo: zxid)
-        case .readHistory(let question): return .historyRead(question.link, try history(question))
-        case .snapshot(let request, let serial), .receivedSnapshot(let request, let serial):
-            return .snapshot(try perform(request), serial: serial)
+        case .snapshot(let step, let serial), .receivedSnapshot(let step, let serial):
+            return .snapshot(try perform(step), serial: serial)
+        case .readHistory, .purge:
+            return try store.withSnapshots { [jobs] snapshots, volume throws(StorageError) in
+                try jobs.perform(request, &snapshots, &volume)
+            }
         case .rollLog:
             try store.rollLog()
             return nil
-        case .purge: return .purged(try store.purge())
         case .beginHealing: return .beganHealing(aside: try store.beginHealing())
         case .fillHoles(let holes, let entries):
             var loader = TreeLoader(options: treeOptions)
@@ -78,24 +85,21 @@ package struct StoragePerformer<D: Disk> {
         return store.logSpace
     }
 
-    private mutating func perform(_ request: SnapshotStep) throws(StorageError) -> SnapshotReport {
-        switch request {
+    private mutating func perform(_ step: SnapshotStep) throws(StorageError) -> SnapshotReport {
+        switch step {
         case .begin(let zxid, _):
             try store.beginSnapshot(zxid: zxid)
             return .begun
         case .write(let bytes):
             try store.writeSnapshot(bytes)
             return .written
-        case .seal(let digest, let logged):
-            try store.sealSnapshot(digest: digest, logged: logged)
-            return .unchecked
-        case .check: return try store.checkSnapshot(limitBytes: rules.checkedBytes) ? .finished : .unchecked
         case .install(let digest, let keeping):
             try store.installSnapshot(digest: digest, keeping: keeping)
             return .installed
-        case .abandon:
-            try store.abandonSnapshot()
-            return .abandoned
+        case .seal, .check, .abandon:
+            return try store.withSnapshots { [jobs] snapshots, volume throws(StorageError) in
+                try jobs.perform(step, &snapshots, &volume)
+            }
         }
     }
 
@@ -108,17 +112,6 @@ package struct StoragePerformer<D: Disk> {
         var loader = TreeLoader(options: treeOptions)
         let recovered = try store.recover(into: &loader)
         return .reloaded(loader.tree, recovered.warnings + loader.problems.map(\.description))
-    }
-
-    private mutating func history(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
-        if question.isFirst {
-            guard let sizes = try store.historySizes(behind: question.after),
-                ensemble.allowsHistorySync(
-                    logBytes: sizes.logBytes, snapshotBytes: max(sizes.snapshotBytes, Int64(question.treeBytes))),
-                try store.isHistoryComplete(behind: question.after)
-            else { return nil }
-        }
-        return try store.history(after: question.after, through: question.through, limitBytes: rules.historyBytes)
     }
 }
 

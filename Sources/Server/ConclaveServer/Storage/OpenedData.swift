@@ -47,29 +47,30 @@ struct OpenedData {
         }
         let recentLimit = configuration.ensemble.map { $0.consensus.commitLogCount + 1 } ?? 0
         var loader = TreeLoader(options: treeOptions, keepingRecent: recentLimit)
-        var store = Store(
+        var recovery = Recovery(
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,
             options: configuration.storageOptions(seed: seed))
         do throws(StorageError) {
             var warnings = try carryOutDecisions(configuration, on: disk, seed: seed)
-            var found = MemberData()
+            var store: Store<FileDisk>
+            var found: MemberData
             if let ensemble = configuration.ensemble, let id = ensemble.myID {
                 let empty = loader
-                found = try store.recover(member: id.rawValue, into: &loader)
+                (store, found) = try recovery.open(member: id.rawValue, into: &loader)
                 if ensemble.configuration.voters.count > 1, configuration.createsDatabase,
                     isUnusedStandalone(found, loader.tree)
                 {
-                    try store.giveUpHistory()
+                    recovery = try store.giveUpHistory()
                     loader = empty
-                    found = try store.recover(member: id.rawValue, into: &loader)
+                    (store, found) = try recovery.open(member: id.rawValue, into: &loader)
                 }
                 found.lineage.hadWrongDigest = !loader.digestMismatches.isEmpty
                 if ensemble.configuration.voters == [id], ensemble.pending == nil {
                     try refuseDamage(found)
-                    if !wasAgreedOn(ensemble.configuration, loader.tree) { try store.checkMayVoteAlone(with: found) }
+                    if !wasAgreedOn(ensemble.configuration, loader.tree) { try recovery.checkMayVoteAlone(with: found) }
                 }
             } else {
-                found = try store.recoverStandalone(into: &loader)
+                (store, found) = try recovery.openStandalone(into: &loader)
             }
             try refuse(loader.problems)
             warnings += found.recovered.warnings + loader.problems.map(\.description)

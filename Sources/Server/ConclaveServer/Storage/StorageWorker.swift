@@ -64,7 +64,7 @@ final class StorageWorker: Sendable {
     }
 
     private func start(
-        _ name: String, _ performer: Handover<StoragePerformer<FileDisk>>, _ requests: BlockingQueue<StorageRequest>
+        _ name: String, _ performer: Handover<some StoragePerforming>, _ requests: BlockingQueue<StorageRequest>
     ) throws(SystemError) {
         do throws(SystemError) {
             let thread = try ThreadHandle(name: name) { [self] in ended(run(performer.take(), requests)) }
@@ -81,7 +81,7 @@ final class StorageWorker: Sendable {
         if case .failed = first { report(first) } else { report(end) }
     }
 
-    private func run(_ initial: consuming StoragePerformer<FileDisk>, _ requests: BlockingQueue<StorageRequest>)
+    private func run(_ initial: consuming some StoragePerforming, _ requests: BlockingQueue<StorageRequest>)
         -> Report
     {
         var performer = initial
@@ -100,14 +100,14 @@ final class StorageWorker: Sendable {
                     if isLast { return .stopped }
                 }
             }
-            performer.store.closeFiles()
+            performer.closeFiles()
             return .stopped
         } catch {
             return .failed(error)
         }
     }
 
-    private func perform(_ request: StorageRequest, _ performer: inout StoragePerformer<FileDisk>) throws(StorageError)
+    private func perform(_ request: StorageRequest, _ performer: inout some StoragePerforming) throws(StorageError)
         -> StorageReport?
     {
         if let postponed = shortage(request) { return postponed }

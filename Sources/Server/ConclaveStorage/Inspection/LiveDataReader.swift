@@ -25,7 +25,7 @@ package struct LiveDataReader<D: Disk> {
     private var index = 0
     private var reader: LogFileReader<D>?
     /// The position of the transaction that was read last.
-    private var bookmark: Store<D>.Bookmark?
+    private var bookmark: LogBookmark?
 
     /// The number of logs that are opened in advance. An open file stays readable even if the server purges it.
     private static var openLimit: Int { 64 }

@@ -22,10 +22,15 @@ struct BackupWorld {
     init(epoch: UInt32 = 0) throws {
         var options = StorageOptions()
         (options.preallocateBytes, options.retainSnapshots) = (512, 1)
-        store = Store(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data", options: options)
+        var recovery = Recovery(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data", options: options)
         var loader = TreeLoader(options: TreeOptions())
-        _ = try store.recover(into: &loader)
-        if epoch > 0 { _ = try store.readEpochs() }
+        store = try recovery.open(into: &loader).store
+        if epoch > 0 {
+            var files = MemberFiles<SimulatedDisk>(DataDirectory(dataDirectory: "/data", logDirectory: "/data"))
+            var volume = Volume(disk: store.disk)
+            _ = try files.readEpochs(lastZxid: store.lastZxid, &volume)
+            store.disk = volume.disk
+        }
         (tree, self.epoch) = (loader.tree, epoch)
         var folder = BackupFolder("/backup", disk: SimulatedDisk())
         _ = try folder.prepare()
@@ -76,8 +81,11 @@ struct BackupWorld {
         try store.beginSnapshot(zxid: name ?? zxid)
         while let slice = body.nextSlice() { try store.writeSnapshot(slice) }
         if isReceived { return try store.installSnapshot(digest: (zxid, body.digest.digest)) }
-        try store.sealSnapshot(digest: (zxid, body.digest.digest))
-        while try !store.checkSnapshot(limitBytes: .max) {}
+        let (digest, logged) = ((zxid, body.digest.digest), store.lastZxid)
+        try store.withSnapshots { snapshots, volume throws(StorageError) in
+            try snapshots.seal(digest: digest, logged: logged, &volume)
+            while try !snapshots.check(limitBytes: .max, &volume) {}
+        }
     }
 
     /// Leaves one snapshot, and one transaction in front of it.
@@ -85,7 +93,7 @@ struct BackupWorld {
         try store.rollLog()
         try put("/purged")
         try snapshot()
-        _ = try store.purge()
+        _ = try store.withSnapshots { snapshots, volume throws(StorageError) in try snapshots.purge(&volume) }
     }
 
     /// A new leader never had what follows a transaction.

@@ -64,19 +64,20 @@ final class OperatedServer {
         var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: restingDisk)
         said += try decisions.carryOut(hasOtherVoters: list != [id], seed: seed).map { ServerEvent(.warning, $0) }
         restingDisk = decisions.disk
-        var store = Store(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
+        var recovery = Recovery(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var (tree, server) = (TreeOptions(), ServerOptions())
         tree.digestEnabled = settings.planted != .servesWrongDigest
         (server.digestEnabled, server.tickMilliseconds) = (tree.digestEnabled, OperatorRun.tickMilliseconds)
         (server.serverID, server.turnNanoseconds) = (UInt8(id.rawValue), nil)
         var loader = TreeLoader(options: tree, keepingRecent: settings.commitLogCount + 1)
+        let store: Store<SimulatedDisk>
         var found = MemberData()
         switch manner {
         case .member(let list):
-            found = try store.recover(member: id.rawValue, into: &loader)
-            if list == [id] { try store.checkMayVoteAlone(with: found) }
-        case .alone: found = try store.recoverStandalone(into: &loader)
-        case .aloneAsEarlierRelease: found.recovered = try store.recover(into: &loader)
+            (store, found) = try recovery.open(member: id.rawValue, into: &loader)
+            if list == [id] { try recovery.checkMayVoteAlone(with: found) }
+        case .alone: (store, found) = try recovery.openStandalone(into: &loader)
+        case .aloneAsEarlierRelease: (store, found.recovered) = try recovery.open(into: &loader)
         }
         found.lineage.hadWrongDigest = !loader.digestMismatches.isEmpty
         if settings.planted == .forgetsHistoryID || settings.planted == .keepsNothing {

@@ -158,10 +158,10 @@ struct Operator {
         for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
             disk.put(Array("\(epoch)".utf8), at: OperatedServer.folder + name)
         }
-        var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data")
+        var volume = Volume(disk: disk)
         // A disk without faults.
-        try? store.save(HistoryRecord(.settled(HistoryID(random: seed)), .ensemble))
-        return store.disk
+        try? HistoryRecord(.settled(HistoryID(random: seed)), .ensemble).publish(in: "/data/version-2", &volume)
+        return volume.disk
     }
 
     private mutating func standAlone(_ server: OperatedServer, isEarlier: Bool) {

@@ -163,9 +163,9 @@ final class WriteLedger {
     }
 
     private static func tree(on disk: SimulatedDisk) -> DataTree? {
-        var store = Store(disk: disk, dataDirectory: "/data", logDirectory: "/data")
+        var recovery = Recovery(disk: disk, dataDirectory: "/data", logDirectory: "/data")
         var loader = TreeLoader(options: TreeOptions())
-        return (try? store.recover(into: &loader)) == nil ? nil : loader.tree
+        return (try? recovery.open(into: &loader)) == nil ? nil : loader.tree
     }
 
     private static func writes(in bytes: [UInt8]) -> [Int] {

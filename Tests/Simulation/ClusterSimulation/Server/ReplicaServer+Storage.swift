@@ -73,19 +73,22 @@ extension ReplicaServer {
 
     private mutating func passDisk() {
         guard var one = performer.take(), var other = companion.take() else { return }
-        swap(&one.store.disk, &other.store.disk)
+        swap(&one.store.disk, &other.disk)
         (performer, companion) = (one, other)
     }
 
     /// The bug: the logs are sent although a snapshot stands for what they lack.
     private mutating func gappy(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
-        if question.isFirst {
-            guard let sizes = try performer?.store.historySizes(behind: question.after),
-                cluster.ensemble(id).allowsHistorySync(logBytes: sizes.logBytes, snapshotBytes: sizes.snapshotBytes)
-            else { return nil }
+        let (ensemble, limitBytes) = (cluster.ensemble(id), cluster.historyBytes)
+        return try performer?.store.withSnapshots { snapshots, volume throws(StorageError) -> [Proposal]? in
+            if question.isFirst {
+                guard let sizes = try snapshots.historySizes(behind: question.after, &volume),
+                    ensemble.allowsHistorySync(logBytes: sizes.logBytes, snapshotBytes: sizes.snapshotBytes)
+                else { return nil }
+            }
+            return try snapshots.history(
+                after: question.after, through: question.through, limitBytes: limitBytes, &volume)
         }
-        return try performer?.store.history(
-            after: question.after, through: question.through, limitBytes: cluster.historyBytes)
     }
 }
 

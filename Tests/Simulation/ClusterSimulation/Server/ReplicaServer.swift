@@ -58,7 +58,7 @@ package struct ReplicaServer: SimulatedServer {
     let cluster: ClusterOptions
     var performer: StoragePerformer<PlantedDisk>?
     /// Has the disk only while it does a background job.
-    var companion: StoragePerformer<PlantedDisk>?
+    var companion: BackgroundPerformer<PlantedDisk>?
     /// The disk of a server whose start failed.
     private var lostDisk = SimulatedDisk()
     /// `nil` if the start failed.
@@ -130,14 +130,14 @@ package struct ReplicaServer: SimulatedServer {
         let seed = world.random.next()
         if let first = setup.firstDisk, Self.isNew(disk) { disk = first }
         let isForgotten = setup.planted == .startsEmpty && seed % 8 == 0
-        var store = Store(
+        var recovery = Recovery(
             disk: PlantedDisk(isForgotten ? SimulatedDisk() : disk, planted: setup.planted), dataDirectory: "/data",
             logDirectory: "/data",
             options: cluster.storage(id, seed: seed))
         do throws(StorageError) {
-            try start(&store, setup, seed: seed, &world)
+            try start(&recovery, setup, seed: seed, &world)
         } catch {
-            lostDisk = store.disk.disk
+            lostDisk = recovery.disk.disk
             stop(error, lostDisk, &world)
         }
     }
@@ -149,17 +149,18 @@ package struct ReplicaServer: SimulatedServer {
     }
 
     private mutating func start(
-        _ store: inout Store<PlantedDisk>, _ setup: Setup, seed: UInt64, _ world: inout World
+        _ recovery: inout Recovery<PlantedDisk>, _ setup: Setup, seed: UInt64, _ world: inout World
     ) throws(StorageError) {
         let ensemble = cluster.ensemble(id, planted)
         var treeOptions = TreeOptions()
         treeOptions.hashSeed = seed
         var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogCount + 1)
-        var found = MemberData()
+        let store: Store<PlantedDisk>
+        var found: MemberData
         if cluster.servers == 1 {
-            found = try store.recoverStandalone(into: &loader)
+            (store, found) = try recovery.openStandalone(into: &loader)
         } else {
-            found = try store.recover(member: id.rawValue, into: &loader)
+            (store, found) = try recovery.open(member: id.rawValue, into: &loader)
         }
         let (recovered, epochs) = (found.recovered, found.epochs)
         let stored = Resizer.configurations(on: store.disk.disk)

@@ -30,19 +30,19 @@ enum AgedNodes {
 
     /// A disk whose first snapshot has them.
     static let disk: SimulatedDisk = {
-        var store = Store(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data")
+        var recovery = Recovery(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data")
         var empty = TreeLoader(options: TreeOptions(), keepingRecent: 0)
         var snapshot = TreeSnapshot(tree)
         let digest = snapshot.digest
         do {
-            _ = try store.recover(into: &empty)
+            var store = try recovery.open(into: &empty).store
             try store.beginSnapshot(zxid: .zero)
             while let slice = snapshot.nextSlice() { try store.writeSnapshot(slice) }
             try store.installSnapshot(digest: (digest.zxid, digest.digest))
+            return store.disk.afterCrash(.processOnly, seed: 0)
         } catch {
             preconditionFailure("a disk without faults takes a snapshot: \(error)")
         }
-        return store.disk.afterCrash(.processOnly, seed: 0)
     }()
 
     private static var tree: DataTree {

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Recovery loads the newest intact snapshot and replays every later transaction.
+/// Loads the newest intact snapshot and replays every later transaction.
 ///
 /// ```
 /// snapshots   none, but transactions exist      refuse (or start from an empty tree, with snapshot.trust.empty)
@@ -14,44 +14,55 @@ import ConclaveWire
 ///
 /// The recovered files are synced before the server answers any request. The previous process may have been killed
 /// between a write and its sync, and data that exists only in the page cache must not become visible.
-extension Store {
+struct DataLoader<D: Disk> {
+    private let directory: DataDirectory
+    private let options: StorageOptions
+    /// The zxid of the snapshot that was loaded, even if the replay has failed since.
+    private(set) var loadedSnapshot: Zxid?
+    /// The I/O error that made the loader skip a snapshot which may be intact.
+    private(set) var unreadable: StorageError?
+
+    /// The maximum number of snapshots that are tried, as in Apache's server.
+    private static var candidateLimit: Int { 100 }
+
+    init(_ directory: DataDirectory, _ options: StorageOptions) {
+        self.directory = directory
+        self.options = options
+    }
+
     /// Loads the snapshot and the logs into `target`.
     ///
     /// - Throws: in the cases that the table above refuses. The message gives the file, the offset, and what was
     ///   expected and found. The directory is then unchanged, apart from newly created folders and removed temporary
     ///   files.
-    package mutating func recover(into target: inout some RecoveryTarget) throws(StorageError) -> Recovered {
-        try begin(in: state == .truncated ? .truncated : .closed)
-        do throws(StorageError) { return try load(into: &target) } catch { throw fail(error) }
-    }
-
-    mutating func load(into target: inout some RecoveryTarget) throws(StorageError) -> Recovered {
+    mutating func load(into target: inout some RecoveryTarget, _ member: MemberFiles<D>, _ volume: inout Volume<D>)
+        throws(StorageError) -> Recovered
+    {
         var recovered = Recovered()
         try directory.prepare(&volume)
-        let confirmed = try readMark(&recovered)
+        let confirmed = try readMark(&recovered, &volume)
         let files = try directory.logFiles(&volume)
         var candidates = try directory.snapshotFiles(&volume)
         if candidates.isEmpty {
-            let hasLogs = try hasEntries(files)
-            guard try mayStartEmpty(hasLogs: hasLogs, confirmed) else {
+            let hasLogs = try hasEntries(files, &volume)
+            guard try mayStartEmpty(hasLogs: hasLogs, confirmed, member, &volume) else {
                 // Any logs here are empty. Remove them, because a new log may need the same name.
                 try TornTailRepair.clean(nil, end: recovered.lastZxid, in: directory, &volume)
-                try establish(&recovered, confirmed)
                 return recovered
             }
-            try publishEmptySnapshot()
+            try publishEmptySnapshot(&volume)
             recovered.isNew = !hasLogs
             candidates = try directory.snapshotFiles(&volume)
         }
-        try removeInitializeMarker()
+        try removeInitializeMarker(&volume)
         try directory.removeTemporaries(&volume)
 
-        let base = try loadSnapshot(candidates, into: &target, &recovered)
-        newestSnapshot = base.zxid
+        let base = try loadSnapshot(candidates, into: &target, &recovered, &volume)
+        loadedSnapshot = base.zxid
         recovered.snapshot = base.name
         recovered.snapshotZxid = base.zxid
         var replay = LogReplay<D>(directory, files: files, base: base.zxid, limit: options.maximumEntryBytes)
-        replay.epochBoundaries = epochBoundaries
+        replay.epochBoundaries = member.epochBoundaries
         // The newer snapshots that could not be loaded. The logs must contain each of their zxids, because a snapshot
         // received from a leader covers transactions that are in no local log.
         var skipped = candidates.prefix { $0.zxid != base.zxid }.map(\.zxid)
@@ -84,70 +95,11 @@ extension Store {
         }
         try TornTailRepair.clean(replay.torn, end: replay.end, in: directory, &volume)
         recovered.torn = replay.torn
-        try makeDurable(base, replay)
-        verified.insert(base.name)
-        try establish(&recovered, confirmed)
+        try makeDurable(base, replay, &volume)
         return recovered
     }
 
-    private mutating func readMark(_ recovered: inout Recovered) throws(StorageError) -> Zxid? {
-        switch try ConfirmedMark.read(directory, &volume) {
-        case .absent: return nil
-        case .confirmed(let zxid): return zxid
-        case .damaged:
-            recovered.warnings.append("\(directory.confirmedPath) is corrupt and was ignored; it is rewritten")
-            return nil
-        }
-    }
-
-    /// Returns whether a directory without any snapshot may start from an empty tree.
-    private mutating func mayStartEmpty(hasLogs: Bool, _ confirmed: Zxid?) throws(StorageError) -> Bool {
-        // The replay will check that the logs are complete from the first transaction to the last.
-        if hasLogs, options.trustEmptySnapshot { return true }
-        if hasLogs {
-            throw StorageError(
-                .noSnapshot, file: directory.logs,
-                "there are logs but no snapshot in \(directory.snapshots) to replay them on",
-                advice: "Restore the snapshots; for "
-                    + "logs that reach back to the first transaction, set snapshot.trust.empty=true once")
-        }
-        if let confirmed, confirmed > .zero {
-            throw StorageError(
-                .missing, file: directory.snapshots,
-                "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
-        }
-        if !options.trustEmptySnapshot, let epoch = try readEpoch(FileName.currentEpoch), epoch > 0 {
-            throw StorageError(
-                .missing, file: directory.snapshots,
-                "no snapshot is here, but this server has taken part in epoch \(epoch)",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
-        }
-        if options.autoCreate { return true }
-        return try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
-    }
-
-    private mutating func hasEntries(_ files: [Zxid]) throws(StorageError) -> Bool {
-        for file in files where try hasEntries(file) { return true }
-        return false
-    }
-
-    /// Returns whether a log contains more than a file header, which may be incomplete.
-    private mutating func hasEntries(_ name: Zxid) throws(StorageError) -> Bool {
-        let path = directory.logPath(name)
-        let file = try volume.open(path)
-        defer { volume.close(file) }
-        var reader = try LogFileReader(file, path: path, limit: options.maximumEntryBytes, &volume)
-        switch try reader.next(&volume) {
-        case .transaction: return true
-        case .cleanEnd: return false
-        case .damage:
-            var window = reader.window
-            return try window.firstNonZero(in: Int64(LogFormat.headerBytes)..<max(window.size, 16), &volume) != nil
-        }
-    }
-
-    mutating func publishEmptySnapshot() throws(StorageError) {
+    func publishEmptySnapshot(_ volume: inout Volume<D>) throws(StorageError) {
         var writer = try SnapshotWriter(.zero, in: directory, &volume)
         let body = EmptySnapshot.body
         try writer.write(body.span, &volume)
@@ -155,20 +107,10 @@ extension Store {
         try writer.publish(&volume)
     }
 
-    /// Removes the `initialize` file, which is no longer needed once a snapshot exists.
-    private mutating func removeInitializeMarker() throws(StorageError) {
-        let path = PathText.join(directory.logRoot, FileName.initialize)
-        if try volume.exists(path) {
-            try volume.remove(path)
-            try volume.synchronizeDirectory(directory.logRoot)
-        }
-    }
-
-    /// The maximum number of snapshots that are tried, as in Apache's server.
-    private static var candidateLimit: Int { 100 }
-
+    /// Loads the first intact snapshot among `candidates`, and returns its name.
     mutating func loadSnapshot(
-        _ candidates: [SnapshotName], into target: inout some RecoveryTarget, _ recovered: inout Recovered
+        _ candidates: [SnapshotName], into target: inout some RecoveryTarget, _ recovered: inout Recovered,
+        _ volume: inout Volume<D>
     ) throws(StorageError) -> SnapshotName {
         var first: StorageError?
         for name in candidates.prefix(Self.candidateLimit) {
@@ -186,6 +128,74 @@ extension Store {
         throw StorageError(
             newest.code, file: newest.file, offset: newest.offset,
             "\(newest.message). None of the \(candidates.count) snapshots is intact", advice: "Restore one from a copy")
+    }
+
+    private func readMark(_ recovered: inout Recovered, _ volume: inout Volume<D>) throws(StorageError) -> Zxid? {
+        switch try ConfirmedMark.read(directory, &volume) {
+        case .absent: return nil
+        case .confirmed(let zxid): return zxid
+        case .damaged:
+            recovered.warnings.append("\(directory.confirmedPath) is corrupt and was ignored; it is rewritten")
+            return nil
+        }
+    }
+
+    /// Returns whether a directory without any snapshot may start from an empty tree.
+    private func mayStartEmpty(hasLogs: Bool, _ confirmed: Zxid?, _ member: MemberFiles<D>, _ volume: inout Volume<D>)
+        throws(StorageError) -> Bool
+    {
+        // The replay will check that the logs are complete from the first transaction to the last.
+        if hasLogs, options.trustEmptySnapshot { return true }
+        if hasLogs {
+            throw StorageError(
+                .noSnapshot, file: directory.logs,
+                "there are logs but no snapshot in \(directory.snapshots) to replay them on",
+                advice: "Restore the snapshots; for "
+                    + "logs that reach back to the first transaction, set snapshot.trust.empty=true once")
+        }
+        if let confirmed, confirmed > .zero {
+            throw StorageError(
+                .missing, file: directory.snapshots,
+                "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
+        }
+        if !options.trustEmptySnapshot, let epoch = try member.readEpoch(FileName.currentEpoch, &volume), epoch > 0 {
+            throw StorageError(
+                .missing, file: directory.snapshots,
+                "no snapshot is here, but this server has taken part in epoch \(epoch)",
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
+        }
+        if options.autoCreate { return true }
+        return try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
+    }
+
+    private func hasEntries(_ files: [Zxid], _ volume: inout Volume<D>) throws(StorageError) -> Bool {
+        for file in files where try hasEntries(file, &volume) { return true }
+        return false
+    }
+
+    /// Returns whether a log contains more than a file header, which may be incomplete.
+    private func hasEntries(_ name: Zxid, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
+        let path = directory.logPath(name)
+        let file = try volume.open(path)
+        defer { volume.close(file) }
+        var reader = try LogFileReader(file, path: path, limit: options.maximumEntryBytes, &volume)
+        switch try reader.next(&volume) {
+        case .transaction: return true
+        case .cleanEnd: return false
+        case .damage:
+            var window = reader.window
+            return try window.firstNonZero(in: Int64(LogFormat.headerBytes)..<max(window.size, 16), &volume) != nil
+        }
+    }
+
+    /// Removes the `initialize` file, which is no longer needed once a snapshot exists.
+    private func removeInitializeMarker(_ volume: inout Volume<D>) throws(StorageError) {
+        let path = PathText.join(directory.logRoot, FileName.initialize)
+        if try volume.exists(path) {
+            try volume.remove(path)
+            try volume.synchronizeDirectory(directory.logRoot)
+        }
     }
 
     private func checkEnd(
@@ -210,8 +220,10 @@ extension Store {
     }
 
     /// Syncs all files and folders that the recovered state depends on.
-    private mutating func makeDurable(_ base: SnapshotName, _ replay: LogReplay<D>) throws(StorageError) {
-        for (file, range) in replay.unconfirmed { try rewrite(range, of: directory.logPath(file)) }
+    private func makeDurable(_ base: SnapshotName, _ replay: LogReplay<D>, _ volume: inout Volume<D>)
+        throws(StorageError)
+    {
+        for (file, range) in replay.unconfirmed { try rewrite(range, of: directory.logPath(file), &volume) }
         try volume.synchronize(path: directory.snapshotPath(base.name))
         for file in try directory.logFiles(&volume) where replay.relevant.contains(file) {
             try volume.synchronize(path: directory.logPath(file))
@@ -222,21 +234,9 @@ extension Store {
 
     /// Rewrites a range of a file with the same bytes. After a failed sync the kernel may mark pages as clean although
     /// they never reached the disk, and another sync alone would then do nothing.
-    private mutating func rewrite(_ range: Range<Int64>, of path: String) throws(StorageError) {
+    private func rewrite(_ range: Range<Int64>, of path: String, _ volume: inout Volume<D>) throws(StorageError) {
         let file = try volume.openForWriting(path)
         defer { volume.close(file) }
         try volume.transfer(range, from: file, to: file)
-    }
-
-    private mutating func establish(_ recovered: inout Recovered, _ confirmed: Zxid?) throws(StorageError) {
-        lastZxid = recovered.lastZxid
-        mark = try ConfirmedMark.establish(max(lastZxid, .zero), directory, &volume)
-        log = LogWriter(directory, options)
-        snapshot = nil
-        schedule.reset()
-        // Count the replayed transactions towards the next snapshot, so that repeated crashes do not make the replay
-        // ever longer.
-        schedule.appended(recovered.replayed, bytes: 0)
-        state = .open
     }
 }

@@ -14,10 +14,12 @@ package enum PreservedHistory: Equatable, Sendable {
 /// cut-7.snapshot.100000a3f     the newest snapshot, if it contains truncated transactions
 /// 1/                           all files of a history that was replaced; kept until the operator deletes it
 /// ```
-extension Store {
+struct ReplacedData<D: Disk> {
+    let directory: DataDirectory
+    let options: StorageOptions
+
     /// Copies the transactions after `zxid` to `conclave.replaced`. The log must have been rolled.
-    mutating func keepTail(behind zxid: Zxid) throws(StorageError) {
-        guard lastZxid > zxid else { return }
+    func keepTail(behind zxid: Zxid, _ volume: inout Volume<D>) throws(StorageError) {
         let folder = DataDirectory.replaced(directory.logs)
         try volume.createDurableDirectory(folder)
         let earlier = try volume.list(folder).compactMap { name in
@@ -26,12 +28,12 @@ extension Store {
         let number = (earlier.filter { $0.name.hasSuffix(".log") }.map(\.number).max() ?? 0) + 1
         // Copy the snapshot too, because transactions that arrived in a leader's snapshot are in no local log.
         if let newest = try directory.snapshotFiles(&volume).first, newest.zxid > zxid {
-            try publish("cut-\(number).\(newest.name)", in: folder) { store, path throws(StorageError) in
-                try store.duplicate(store.directory.snapshotPath(newest.name), as: path)
+            try publish("cut-\(number).\(newest.name)", in: folder, &volume) { path, volume throws(StorageError) in
+                try duplicate(directory.snapshotPath(newest.name), as: path, &volume)
             }
         }
-        try publish("cut-\(number).log", in: folder) { store, path throws(StorageError) in
-            try store.copyLogs(behind: zxid, to: path)
+        try publish("cut-\(number).log", in: folder, &volume) { path, volume throws(StorageError) in
+            try copyLogs(behind: zxid, to: path, &volume)
         }
         for old in earlier where old.number <= number - Limits.keptLogTails.value {
             try volume.remove(PathText.join(folder, old.name))
@@ -39,26 +41,61 @@ extension Store {
         try volume.synchronizeDirectory(folder)
     }
 
+    /// Moves all snapshots and logs into a new numbered folder, from which a server can start. The log must have been
+    /// rolled.
+    ///
+    /// Snapshots move first, from the oldest to the newest, and then the logs. A crash therefore leaves either the
+    /// complete history or a state that recovery reports as damaged.
+    func keepEverything(_ volume: inout Volume<D>) throws(StorageError) {
+        let number = try directory.nextReplacedNumber(&volume)
+        let kept = { (folder: String) in PathText.join(DataDirectory.replaced(folder), "\(number)") }
+        for folder in directory.folders { try volume.createDurableDirectory(kept(folder)) }
+        for name in [FileName.acceptedEpoch, FileName.currentEpoch]
+        where try volume.exists(directory.snapshotPath(name)) {
+            try duplicate(directory.snapshotPath(name), as: PathText.join(kept(directory.snapshots), name), &volume)
+        }
+        let snapshots = try directory.snapshotFiles(&volume).reversed().map(\.name)
+        let logs = try directory.logFiles(&volume).map(FileName.log)
+        for (folder, names) in [(directory.snapshots, snapshots), (directory.logs, logs)] {
+            for name in names { try volume.rename(PathText.join(folder, name), to: PathText.join(kept(folder), name)) }
+            try volume.synchronizeDirectory(kept(folder))
+            try volume.synchronizeDirectory(folder)
+        }
+    }
+
+    /// Deletes the metadata files that ``keepEverything(_:)`` has left, so that recovery finds an empty directory.
+    func removeMetadata(_ volume: inout Volume<D>) throws(StorageError) {
+        for folder in directory.folders {
+            for name in try volume.list(folder) where FileName.isStoreFile(name) || name == FileName.history {
+                try volume.remove(PathText.join(folder, name))
+            }
+            try volume.synchronizeDirectory(folder)
+        }
+    }
+
     /// Writes a copy under a temporary name and renames it when it is complete. A failed attempt, for example on a full
     /// disk, therefore uses up neither a number nor disk space.
-    private mutating func publish(
-        _ name: String, in folder: String, _ write: (inout Self, String) throws(StorageError) -> Void
+    private func publish(
+        _ name: String, in folder: String, _ volume: inout Volume<D>,
+        _ write: (String, inout Volume<D>) throws(StorageError) -> Void
     ) throws(StorageError) {
         let temporary = PathText.join(folder, "cut" + FileName.temporarySuffix)
         if try volume.exists(temporary) { try volume.remove(temporary) }
-        do throws(StorageError) { try write(&self, temporary) } catch {
+        do throws(StorageError) { try write(temporary, &volume) } catch {
             try? volume.remove(temporary)
             throw error
         }
         try volume.rename(temporary, to: PathText.join(folder, name))
     }
 
-    private mutating func copyLogs(behind zxid: Zxid, to path: String) throws(StorageError) {
+    private func copyLogs(behind zxid: Zxid, to path: String, _ volume: inout Volume<D>) throws(StorageError) {
         let copy = try volume.create(path)
         defer { volume.close(copy) }
         let logs = try directory.logFiles(&volume)
         var size: Int64 = 0
-        for log in logs[(logs.lastIndex { $0 <= zxid } ?? 0)...] { try append(log, behind: zxid, to: copy, &size) }
+        for log in logs[(logs.lastIndex { $0 <= zxid } ?? 0)...] {
+            try append(log, behind: zxid, to: copy, &size, &volume)
+        }
         try volume.synchronize(copy)
     }
 
@@ -67,7 +104,9 @@ extension Store {
         return Int(number)
     }
 
-    private mutating func append(_ name: Zxid, behind zxid: Zxid, to copy: D.File, _ size: inout Int64)
+    private func append(
+        _ name: Zxid, behind zxid: Zxid, to copy: D.File, _ size: inout Int64, _ volume: inout Volume<D>
+    )
         throws(StorageError)
     {
         let path = directory.logPath(name)
@@ -84,51 +123,11 @@ extension Store {
         }
     }
 
-    private mutating func duplicate(_ path: String, as other: String) throws(StorageError) {
+    private func duplicate(_ path: String, as other: String, _ volume: inout Volume<D>) throws(StorageError) {
         let file = try volume.open(path)
         defer { volume.close(file) }
         let copy = try volume.copy(file, through: try volume.size(of: file), to: other)
         defer { volume.close(copy) }
         try volume.synchronize(copy)
-    }
-
-    /// Moves all snapshots and logs into a new numbered folder, from which a server can start. The log must have been
-    /// rolled.
-    ///
-    /// Snapshots move first, from the oldest to the newest, and then the logs. A crash therefore leaves either the
-    /// complete history or a state that recovery reports as damaged.
-    mutating func keepEverything() throws(StorageError) {
-        let number = try directory.nextReplacedNumber(&volume)
-        let kept = { (folder: String) in PathText.join(DataDirectory.replaced(folder), "\(number)") }
-        for folder in directory.folders { try volume.createDurableDirectory(kept(folder)) }
-        for name in [FileName.acceptedEpoch, FileName.currentEpoch]
-        where try volume.exists(directory.snapshotPath(name)) {
-            try duplicate(directory.snapshotPath(name), as: PathText.join(kept(directory.snapshots), name))
-        }
-        let snapshots = try directory.snapshotFiles(&volume).reversed().map(\.name)
-        let logs = try directory.logFiles(&volume).map(FileName.log)
-        for (folder, names) in [(directory.snapshots, snapshots), (directory.logs, logs)] {
-            for name in names { try volume.rename(PathText.join(folder, name), to: PathText.join(kept(folder), name)) }
-            try volume.synchronizeDirectory(kept(folder))
-            try volume.synchronizeDirectory(folder)
-        }
-        try record(syncs: true) { $0.epochBoundaries = EpochBoundaries() }
-        try CommittedMark.write(.zero, in: directory.logs, &volume)
-        (newestSnapshot, verified, lastZxid) = (nil, [], .zero)
-    }
-
-    /// Moves the history aside and deletes the metadata files, so that the next recovery finds an empty directory.
-    package mutating func giveUpHistory() throws(StorageError) {
-        try begin(in: .open)
-        do throws(StorageError) {
-            try keepEverything()
-            closeFiles()
-            for folder in directory.folders {
-                for name in try volume.list(folder) where FileName.isStoreFile(name) || name == FileName.history {
-                    try volume.remove(PathText.join(folder, name))
-                }
-                try volume.synchronizeDirectory(folder)
-            }
-        } catch { throw fail(error) }
     }
 }

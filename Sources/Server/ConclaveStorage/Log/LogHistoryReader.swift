@@ -1,34 +1,43 @@
 import ConclaveCore
 import ConclaveWire
 
+/// The position of a transaction in a log, which lets the next read resume without scanning the file from its
+/// start.
+struct LogBookmark {
+    let file: Zxid
+    let zxid: Zxid
+    let offset: Int64
+}
+
 /// Reads transactions from the logs for learners that are too far behind to catch up from the leader's memory.
-extension Store {
-    /// The position of a transaction in a log, which lets the next read resume without scanning the file from its
-    /// start.
-    struct Bookmark {
-        let file: Zxid
-        let zxid: Zxid
-        let offset: Int64
-    }
+struct LogHistoryReader<D: Disk> {
+    private let directory: DataDirectory
+    private let options: StorageOptions
+    /// The log positions at which recent reads stopped.
+    private var bookmarks: [LogBookmark] = []
+    /// The last known epoch boundaries, which apply while the member record is missing or corrupt.
+    var epochBoundaries = EpochBoundaries()
 
     /// The maximum number of bookmarks. Each learner that is catching up normally needs one.
     private static var bookmarkLimit: Int { 16 }
 
+    init(_ directory: DataDirectory, _ options: StorageOptions) {
+        self.directory = directory
+        self.options = options
+    }
+
     /// Returns the total size of the logs from `zxid` onward, and the size of the newest snapshot.
     ///
     /// - Returns: `nil` if no log reaches back to `zxid`.
-    package mutating func historySizes(
-        behind zxid: Zxid
+    func historySizes(
+        behind zxid: Zxid, _ volume: inout Volume<D>
     ) throws(StorageError) -> (logBytes: Int64, snapshotBytes: Int64)? {
-        try begin(in: .open)
-        do throws(StorageError) {
-            let files = try directory.logFiles(&volume)
-            guard let first = files.lastIndex(where: { $0 <= zxid }) else { return nil }
-            var bytes: Int64 = 0
-            for file in files[first...] { bytes += try size(of: directory.logPath(file)) }
-            guard let snapshot = try directory.snapshotFiles(&volume).first else { return (bytes, 0) }
-            return (bytes, try size(of: directory.snapshotPath(snapshot.name)))
-        } catch { throw fail(error) }
+        let files = try directory.logFiles(&volume)
+        guard let first = files.lastIndex(where: { $0 <= zxid }) else { return nil }
+        var bytes: Int64 = 0
+        for file in files[first...] { bytes += try size(of: directory.logPath(file), &volume) }
+        guard let snapshot = try directory.snapshotFiles(&volume).first else { return (bytes, 0) }
+        return (bytes, try size(of: directory.snapshotPath(snapshot.name), &volume))
     }
 
     /// Returns whether the logs contain every transaction after `zxid`.
@@ -40,25 +49,44 @@ extension Store {
     /// detected.
     ///
     /// Call this before the first read for a learner. It scans the logs without verifying each entry.
-    package mutating func isHistoryComplete(behind zxid: Zxid) throws(StorageError) -> Bool {
-        try begin(in: .open)
-        do throws(StorageError) {
-            let files = try directory.logFiles(&volume)
-            let snapshots = try directory.snapshotFiles(&volume)
-            guard let begin = try newest(through: zxid, in: files) else { return false }
-            if let oldest = snapshots.last?.zxid, let first = files.last(where: { $0 <= oldest }) {
-                guard begin.file >= first else { return false }
-            }
-            for snapshot in snapshots where snapshot.zxid > begin.zxid {
-                guard try newest(through: snapshot.zxid, in: files)?.zxid == snapshot.zxid else { return false }
-            }
-            return true
-        } catch { throw fail(error) }
+    func isHistoryComplete(behind zxid: Zxid, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
+        let files = try directory.logFiles(&volume)
+        let snapshots = try directory.snapshotFiles(&volume)
+        guard let begin = try newest(through: zxid, in: files, &volume) else { return false }
+        if let oldest = snapshots.last?.zxid, let first = files.last(where: { $0 <= oldest }) {
+            guard begin.file >= first else { return false }
+        }
+        for snapshot in snapshots where snapshot.zxid > begin.zxid {
+            guard try newest(through: snapshot.zxid, in: files, &volume)?.zxid == snapshot.zxid else { return false }
+        }
+        return true
+    }
+
+    /// Returns the newest logged transaction at or before `after`, followed by the later transactions.
+    ///
+    /// - Parameters:
+    ///   - through: the last zxid to return.
+    ///   - limitBytes: reading stops after this many bytes, and the caller must ask again for the rest.
+    /// - Returns: `nil` if there is no transaction at or before `after`, or the logs have a gap or corruption after it.
+    mutating func history(
+        after: Zxid, through: Zxid, limitBytes: Int, _ volume: inout Volume<D>
+    ) throws(StorageError) -> [Proposal]? {
+        let files = try directory.logFiles(&volume)
+        guard let first = files.lastIndex(where: { $0 <= after }) else { return nil }
+        // Reload the member record, because the log thread may have added epoch boundaries since the last read.
+        epochBoundaries = try MemberRecord.read(in: directory.snapshots, &volume)?.epochBoundaries ?? epochBoundaries
+        var found: [Proposal] = []
+        var bytes = 0
+        for file in files[first...] where file <= through && bytes < limitBytes {
+            let isWhole = try read(file, after: after, through: through, limitBytes, &found, &bytes, &volume)
+            guard isWhole, let start = found.first?.zxid, start <= after else { return nil }
+        }
+        return found
     }
 
     /// Returns the newest logged zxid at or before `zxid`, and the log that holds it.
-    private mutating func newest(
-        through zxid: Zxid, in files: [Zxid]
+    private func newest(
+        through zxid: Zxid, in files: [Zxid], _ volume: inout Volume<D>
     ) throws(StorageError) -> (file: Zxid, zxid: Zxid)? {
         guard let name = files.last(where: { $0 <= zxid }) else { return nil }
         let path = directory.logPath(name)
@@ -68,34 +96,10 @@ extension Store {
         return try reader.newest(through: zxid, &volume).map { (name, $0.header.zxid) }
     }
 
-    /// Returns the newest logged transaction at or before `after`, followed by the later transactions.
-    ///
-    /// - Parameters:
-    ///   - through: the last zxid to return.
-    ///   - limitBytes: reading stops after this many bytes, and the caller must ask again for the rest.
-    /// - Returns: `nil` if there is no transaction at or before `after`, or the logs have a gap or corruption after it.
-    package mutating func history(
-        after: Zxid, through: Zxid, limitBytes: Int
-    ) throws(StorageError) -> [Proposal]? {
-        try begin(in: .open)
-        do throws(StorageError) {
-            let files = try directory.logFiles(&volume)
-            guard let first = files.lastIndex(where: { $0 <= after }) else { return nil }
-            // Reload the member record, because the background thread's store has a copy that dates from startup.
-            member = try MemberRecord.read(in: directory.snapshots, &volume) ?? member
-            var found: [Proposal] = []
-            var bytes = 0
-            for file in files[first...] where file <= through && bytes < limitBytes {
-                let isWhole = try read(file, after: after, through: through, limitBytes, &found, &bytes)
-                guard isWhole, let start = found.first?.zxid, start <= after else { return nil }
-            }
-            return found
-        } catch { throw fail(error) }
-    }
-
     /// - Returns: whether the file was read to its end, or as far as was wanted.
     private mutating func read(
-        _ name: Zxid, after: Zxid, through: Zxid, _ limitBytes: Int, _ found: inout [Proposal], _ bytes: inout Int
+        _ name: Zxid, after: Zxid, through: Zxid, _ limitBytes: Int, _ found: inout [Proposal], _ bytes: inout Int,
+        _ volume: inout Volume<D>
     ) throws(StorageError) -> Bool {
         let path = directory.logPath(name)
         let file = try volume.open(path)
@@ -124,14 +128,14 @@ extension Store {
                 guard bytes >= limitBytes else { continue }
                 bookmarks =
                     bookmarks.suffix(Self.bookmarkLimit - 1) + [
-                        Bookmark(file: name, zxid: proposal.zxid, offset: offset)
+                        LogBookmark(file: name, zxid: proposal.zxid, offset: offset)
                     ]
             }
         }
         return true
     }
 
-    private mutating func size(of path: String) throws(StorageError) -> Int64 {
+    private func size(of path: String, _ volume: inout Volume<D>) throws(StorageError) -> Int64 {
         let file = try volume.open(path)
         defer { volume.close(file) }
         return try volume.size(of: file)

@@ -1,0 +1,28 @@
+import ConclaveCore
+import ConclaveWire
+
+/// The metadata that a data directory holds about its transaction history.
+package struct StoredLineage: Sendable {
+    package var record: HistoryRecord?
+    /// The highest zxid that is known to be committed; see ``CommittedMark``.
+    package var committed = Zxid.zero
+    /// The random seed for new history ids.
+    package var seed: UInt64 = 0
+    /// Whether a digest in the logs differed from the tree's digest during replay.
+    package var hadWrongDigest = false
+    private var directory = DataDirectory(dataDirectory: ".", logDirectory: ".")
+
+    package init() {}
+
+    init<D: Disk>(in directory: DataDirectory, seed: UInt64, _ volume: inout Volume<D>) throws(StorageError) {
+        (self.directory, self.seed) = (directory, seed ^ 0x6C69_6E65_6167_65)
+        record = try HistoryRecord.read(in: directory.snapshots, &volume)
+        committed = try CommittedMark.read(in: directory.logs, &volume)
+    }
+
+    /// The folders that preserve data replaced by a leader, as text for messages.
+    package var keptIn: String { directory.folders.map(DataDirectory.replaced).joined(separator: " and ") }
+
+    /// The shell command with which the operator makes a decision about this data directory.
+    package func command(_ decision: Decision) -> String { decision.command(for: directory) }
+}

@@ -50,8 +50,8 @@ package struct BackupCopier<D: Disk> {
     /// The newest zxid of the backup that was also found in the server's files during the last scan.
     private var reached = Zxid.zero
     private var hasNotedTime = false
-    /// The backup's history id.
-    private var history: HistoryID?
+    /// The backup's cluster id.
+    private var history: ClusterID?
 
     private static var writeBytes: Int { 4 << 20 }
     /// How far ahead of the local clock a server's clock may plausibly be.
@@ -106,7 +106,7 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    /// Throws if the server's history is neither the backup's nor a restore of it. Across a gap, only the history ids
+    /// Throws if the server's history is neither the backup's nor a restore of it. Across a gap, only the cluster ids
     /// can show this.
     private func refuseOtherHistory(behind end: Zxid) throws(StorageError) {
         guard let history, let theirs = source.history, history != theirs,

@@ -60,17 +60,17 @@ package struct BackupFolder<D: Disk> {
         try volume.publish(Self.encode(catalog.rows), as: Self.catalogName, in: path)
     }
 
-    /// Returns the backup's history id, or `nil` if its file is missing or corrupt. The next copy rewrites the file.
-    package mutating func history() throws(StorageError) -> HistoryID? {
+    /// Returns the backup's cluster id, or `nil` if its file is missing or corrupt. The next copy rewrites the file.
+    package mutating func history() throws(StorageError) -> ClusterID? {
         do {
-            return try table(PathText.join(path, "history"), columns: 1)?.first.flatMap { HistoryID(rawValue: $0[0]) }
+            return try table(PathText.join(path, "history"), columns: 1)?.first.flatMap { ClusterID(rawValue: $0[0]) }
         } catch {
             guard error.code == .corrupt || error.code == .unsupported else { throw error }
             return nil
         }
     }
 
-    package mutating func publish(_ history: HistoryID) throws(StorageError) {
+    package mutating func publish(_ history: ClusterID) throws(StorageError) {
         try volume.publish(Self.encode([[history.rawValue]]), as: "history", in: path)
     }
 

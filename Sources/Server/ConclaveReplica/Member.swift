@@ -27,7 +27,7 @@ struct Member: Sendable {
     var candidacy: Candidacy
     var health = LeaderHealth()
     var earlyLinks = EarlyLinks()
-    var lineage = Lineage()
+    var history = HistoryTracker()
     private(set) var membership: Membership
     private(set) var soundness = DataIntegrity.whole
     var actions: [ReplicaAction] = []
@@ -100,8 +100,8 @@ struct Member: Sendable {
     /// Source: ClientProtocol.md, section 12.
     mutating func serveReadOnly() {
         // If the election is already decided, the server will soon serve normally.
-        guard candidacy.decision == nil, !isHealing, !lineage.isTreeCorrupt, lineage.alarm.rival == nil,
-            !lineage.isSuperseded
+        guard candidacy.decision == nil, !isHealing, !history.isTreeCorrupt, history.alarm.rival == nil,
+            !history.isSuperseded
         else { return }
         serve(as: .readOnly, in: nil)
         actions.log(.warning, "entering read-only mode because there is no leader")
@@ -144,7 +144,7 @@ struct Member: Sendable {
     /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
     mutating func adoptEpoch(_ epoch: Int64, trail: EpochHistory?) {
         recordSoleVoter(in: epoch)
-        storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(lineage.changedRecord)))
+        storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(history.changedRecord)))
         // The server is two syncs away from serving. A client that is turned away now could back off for longer.
         let wait = min(4 * storage.slowestSyncMilliseconds, Self.longestClientWaitMilliseconds)
         server.handshake.expectLeader(withinMilliseconds: wait, now: now)
@@ -158,14 +158,14 @@ struct Member: Sendable {
     var snapshotDeadline: Instant {
         if snapshots.isRunning { return .distantFuture }
         if snapshots.replacesHistory { return snapshots.notBefore }
-        guard snapshots.isDue, isTreeOnDisk, !storage.isStopping, !lineage.isTreeCorrupt else { return .distantFuture }
+        guard snapshots.isDue, isTreeOnDisk, !storage.isStopping, !history.isTreeCorrupt else { return .distantFuture }
         return snapshots.notBefore
     }
 
     /// Begins a snapshot if the disk or a learner needs one, or continues the snapshot in progress.
     mutating func makeSnapshot(isLeading: Bool) -> Snapshotter.Progress? {
         if snapshots.isRunning {
-            return server.withTree { snapshots.advance(&$0, log, keeping: lineage.keeping, &storage, &actions) }
+            return server.withTree { snapshots.advance(&$0, log, keeping: history.keeping, &storage, &actions) }
         }
         if snapshots.replacesHistory {
             guard now >= snapshots.notBefore else { return nil }
@@ -173,7 +173,7 @@ struct Member: Sendable {
             let isWanted = storage.isStopping ? isAtRest && snapshots.isDueAtShutdown : snapshots.isWanted(now: now)
             // Avoid a snapshot of a corrupt tree. Replaying the logs would reveal the corruption, and a snapshot would
             // hide it.
-            guard isWanted, isTreeOnDisk, isLeading || !lineage.isTreeCorrupt else { return nil }
+            guard isWanted, isTreeOnDisk, isLeading || !history.isTreeCorrupt else { return nil }
             if storage.isStopping { actions.log(.info, "writing a snapshot before shutdown, for a quick restart") }
         }
         return server.withTree { snapshots.begin(&$0, &storage) }
@@ -195,7 +195,7 @@ struct Member: Sendable {
             server.replace(tree)
             log.replace(endingAt: tree.lastProcessed)
             log.requireReload()
-            updateLineage { $0.rename(inEpoch: Int64(tree.lastProcessed.epoch)) }
+            updateHistory { $0.rename(inEpoch: Int64(tree.lastProcessed.epoch)) }
             storage.add(.replaceHistory)
             restoration = .writing
         case .writing where !storage.changesHistory:
@@ -221,18 +221,18 @@ struct Member: Sendable {
         actions.append(.announced(next))
     }
 
-    // MARK: Lineage
+    // MARK: The history and its cluster id
 
     var digest: Int64? { server.tree.options.digestEnabled ? server.tree.digest : nil }
 
     /// Changes the history record and queues its write, which completes before any storage step that is queued later.
-    mutating func updateLineage(_ change: (inout Lineage) -> Void = { _ in }) {
+    mutating func updateHistory(_ change: (inout HistoryTracker) -> Void = { _ in }) {
         guard let greeting = elector.greeting, !storage.isStopping else { return }
-        lineage.greeted(with: greeting)
-        change(&lineage)
-        for voter in membership.otherVoters { lineage.learnAncestors(from: elector.greeting(of: voter)) }
-        elector.greeting = lineage.greeting
-        if let record = lineage.takeUnsaved() { storage.add(.saveHistory(record)) }
+        history.greeted(with: greeting)
+        change(&history)
+        for voter in membership.otherVoters { history.learnAncestors(from: elector.greeting(of: voter)) }
+        elector.greeting = history.greeting
+        if let record = history.takeUnsaved() { storage.add(.saveHistory(record)) }
     }
 
     /// Records on disk whether this server is the only voter. Call it before other voters can acknowledge a write, and
@@ -240,14 +240,14 @@ struct Member: Sendable {
     /// - Parameter epoch: an epoch that is about to become the current one.
     mutating func recordSoleVoter(in epoch: Int64? = nil) {
         let aloneIn = membership.otherVoters.isEmpty ? epoch ?? max(log.currentEpoch, log.acceptedEpoch) : nil
-        updateLineage { $0.votes(aloneIn: aloneIn) }
+        updateHistory { $0.votes(aloneIn: aloneIn) }
     }
 
-    /// Creates the state with which a leader, or a follower that serves observers, handles history ids; `nil` if ids
+    /// Creates the state with which a leader, or a follower that serves observers, handles cluster ids; `nil` if ids
     /// are not used.
-    mutating func makeIDAgreement() -> HistoryIDAgreement? {
+    mutating func makeIDAgreement() -> ClusterIDAgreement? {
         guard elector.greeting != nil else { return nil }
-        var naming = lineage.naming(digest: digest)
+        var naming = history.naming(digest: digest)
         // A voter with the same last transaction has the same history. If a quorum has lost the id, it gets that
         // voter's id back, even if the voter's ACKEPOCH comes too late.
         let (last, greetings) = (log.lastWrite, membership.otherVoters.compactMap(elector.greeting(of:)))
@@ -259,8 +259,8 @@ struct Member: Sendable {
 
     /// Records the committed zxid in memory, and periodically on disk.
     mutating func noteCommitted(onDisk: Bool = true) {
-        if server.role.hasQuorum { lineage.served(through: log.committedThrough) }
-        guard onDisk, !storage.isClosed, let zxid = lineage.takeCommittedToSave(isLast: storage.isStopping, now: now)
+        if server.role.hasQuorum { history.served(through: log.committedThrough) }
+        guard onDisk, !storage.isClosed, let zxid = history.takeCommittedToSave(isLast: storage.isStopping, now: now)
         else {
             return
         }
@@ -272,25 +272,25 @@ struct Member: Sendable {
     /// - Returns: the reason to end the role; `nil` if there is no other voter to copy from.
     mutating func markTreeCorrupt() -> String? {
         guard !membership.otherVoters.isEmpty else { return nil }
-        lineage.isTreeCorrupt = true
+        history.isTreeCorrupt = true
         log.requireReload()
         candidacy.standAside(until: now.advanced(byMilliseconds: options.syncMilliseconds))
         return "stopped serving: digest mismatch in the tree"
     }
 
-    /// Whether `other`, a server with a different history id, is a voter while this server has no quorum.
+    /// Whether `other`, a server with a different cluster id, is a voter while this server has no quorum.
     func isHindered(by other: ServerID) -> Bool { !server.role.hasQuorum && membership.otherVoters.contains(other) }
 
     /// - Returns: whether the other history has replaced this server's, so that it must stop serving.
     @discardableResult
-    mutating func met(_ id: HistoryID, of other: ServerID) -> Bool {
+    mutating func met(_ id: ClusterID, of other: ServerID) -> Bool {
         let greeting = elector.greeting(of: other)
         let rival = HistoryMismatchAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
-        if let event = lineage.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
+        if let event = history.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
             actions.append(.log(event))
         }
-        guard let own = lineage.claim.settledID, greeting?.ancestors.contains(own) == true else { return false }
-        updateLineage { $0.supersede(by: rival) }
+        guard let own = history.claim.settledID, greeting?.ancestors.contains(own) == true else { return false }
+        updateHistory { $0.supersede(by: rival) }
         return true
     }
 
@@ -299,12 +299,12 @@ struct Member: Sendable {
     /// Whether this server may not vote, because it may have lost transactions that it acknowledged.
     var isHealing: Bool { elector.machine.hasForgotten }
 
-    /// Initialises the history id and the election from what recovery found on disk.
+    /// Initialises the cluster id and the election from what recovery found on disk.
     mutating func assess(_ data: MemberData) {
-        lineage = Lineage(data, last: log.lastLogged, others: membership.otherVoters)
-        elector.greeting = lineage.greeting
+        history = HistoryTracker(data, last: log.lastLogged, others: membership.otherVoters)
+        elector.greeting = history.greeting
         log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
-        if data.lineage.hadWrongDigest, !membership.otherVoters.isEmpty {
+        if data.history.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
         if data.needsHistory {

@@ -190,7 +190,7 @@ package struct ReplicaMachine: Sendable {
         case .looking(let readOnlyAt):
             if member.isHealing { deadline = min(deadline, healing.nextDeadline) }
             if member.candidacy.isElected { deadline = min(deadline, member.healthDeadline) }
-            return min(deadline, readOnlyAt ?? .distantFuture, member.lineage.alarm.nextAlert)
+            return min(deadline, readOnlyAt ?? .distantFuture, member.history.alarm.nextAlert)
         case .standalone, .settling, .stopped: return deadline
         }
     }
@@ -221,7 +221,7 @@ package struct ReplicaMachine: Sendable {
         let elected = member.elector.takeActions()
         for action in elected { perform(action) }
         // Store which peers this server has been in contact with, before it takes a role.
-        if !elected.isEmpty { member.updateLineage() }
+        if !elected.isEmpty { member.updateHistory() }
         if member.server.takeDigestMismatch() {
             leave(role.phase == .leading ? member.markTreeCorrupt() : role.asLearner { $0.markTreeCorrupt(&member) })
         }
@@ -365,7 +365,7 @@ package struct ReplicaMachine: Sendable {
         case .snapshot(let report, let serial):
             guard member.stored(report, serial: serial) else { return }
             member.log.installedSnapshot()
-            if member.lineage.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
+            if member.history.replaced(by: leaderID, knowsIDs: role.learning?.value.machine.offer != nil) {
                 member.actions.log(.info, "this server has replaced its tree with the leader's", .healed)
             }
             role.asLearner { $0.machine.snapshotWritten(now: now) }
@@ -435,7 +435,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func seekRole() -> Bool {
         if role.phase == .settling, !member.storage.changesHistory {
             settle()
-        } else if role.phase != .looking || !member.storage.isIdle || member.lineage.isSuperseded {
+        } else if role.phase != .looking || !member.storage.isIdle || member.history.isSuperseded {
             return false
         } else if let (leader, state) = member.candidacy.takeDecision(now: member.now) {
             endReadOnly()
@@ -461,7 +461,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func settle() {
         if member.log.takeReload() { return member.storage.add(.reload(truncatingTo: nil)) }
         let next = member.candidacy.designated.take()
-        guard let next, !member.isHealing, !member.lineage.isSuperseded else { return beginLooking() }
+        guard let next, !member.isHealing, !member.history.isSuperseded else { return beginLooking() }
         role = .looking(readOnlyAt: nil)
         member.elector.designate(
             leader: next, zxid: member.log.lastLogged, peerEpoch: member.log.currentEpoch, now: member.now)
@@ -476,7 +476,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func startElection() {
         let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
         role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
-        guard !member.lineage.isSuperseded else { return member.elector.stopVoting() }
+        guard !member.history.isSuperseded else { return member.elector.stopVoting() }
         let (lostLeader, standsAside) = member.candidacy.enterElection(isDiskSlow: member.isTooSlowToLead, now: now)
         member.elector.report(member.delays, lastWrite: member.log.lastWrite)
         member.elector.start(
@@ -497,7 +497,7 @@ package struct ReplicaMachine: Sendable {
             member.candidacy.ended(now: now)
         }
         if healing.tick(&member) { return role = .settling }
-        if let alert = member.lineage.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
+        if let alert = member.history.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
     }
 
     /// Leaves read-only mode and disconnects its clients, so that they reconnect to a server that can serve them.

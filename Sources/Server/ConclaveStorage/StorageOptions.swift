@@ -8,7 +8,7 @@ package struct StorageOptions: Sendable {
     /// A snapshot is due after this many bytes of log, reduced at random by up to one half. 0 disables the rule
     /// ("snapSizeLimitInKb").
     package var snapshotEveryBytes: Int64 = 4_194_304 * 1024
-    /// The seed for the random snapshot thresholds and for new history ids.
+    /// The seed for the random snapshot thresholds and for new cluster ids.
     package var seed: UInt64 = 0
     /// Log files grow in steps of this size; 0 switches preallocation off ("preAllocSize").
     package var preallocateBytes = 64 << 20

@@ -66,7 +66,7 @@ import Testing
                 #expect((reported.current...reported.accepted).contains(found.epochs.current))
                 // The trail names an epoch only after its adoption, and at the latest with its first transaction.
                 let allowed = reported.current == reported.accepted ? [durableRecord, record] : [durableRecord]
-                #expect(allowed.contains(found.lineage.record), "operation \(operation)")
+                #expect(allowed.contains(found.history.record), "operation \(operation)")
             }
         }
         Issue.record("the elections never ended")

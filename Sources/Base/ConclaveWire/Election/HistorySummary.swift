@@ -50,7 +50,7 @@ package struct HistorySummary: Equatable, Sendable {
     package static let metLimit = 256
 
     /// The id of the sender's history, or `nil` until a quorum has stored that id.
-    package var id: HistoryID?
+    package var id: ClusterID?
     /// Whether a single voter committed this entire history on its own. If so, no other server can have lost a
     /// transaction that it acknowledged.
     package var hadOneVoter = false
@@ -61,9 +61,9 @@ package struct HistorySummary: Equatable, Sendable {
     package var met: [ServerID]?
     package var lastWrite: LastWrite?
     /// The ids of earlier histories that an operator has replaced with this history, oldest first.
-    package var ancestors: [HistoryID] = []
+    package var ancestors: [ClusterID] = []
 
-    package init(id: HistoryID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
+    package init(id: ClusterID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
         self.id = id
         self.hadOneVoter = hadOneVoter
         self.met = met
@@ -75,7 +75,7 @@ package struct HistorySummary: Equatable, Sendable {
     }
 
     init(from reader: inout ByteReader) throws(DecodingError) {
-        id = HistoryID(rawValue: try reader.readInt64())
+        id = ClusterID(rawValue: try reader.readInt64())
         hadOneVoter = try reader.readBool()
         let told = End(epoch: try reader.readInt64(), zxid: Zxid(rawValue: try reader.readInt64()))
         end = told.epoch < 0 ? nil : told
@@ -101,15 +101,15 @@ package struct HistorySummary: Equatable, Sendable {
         Self.write(ancestors: ancestors, into: &writer)
     }
 
-    package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [HistoryID] {
+    package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [ClusterID] {
         let count = try reader.readInt32()
         guard count >= 0, Int(count) <= ancestorLimit else { throw .badLength(count) }
-        var ids: [HistoryID] = []
-        for _ in 0..<count { if let id = HistoryID(rawValue: try reader.readInt64()) { ids.append(id) } }
+        var ids: [ClusterID] = []
+        for _ in 0..<count { if let id = ClusterID(rawValue: try reader.readInt64()) { ids.append(id) } }
         return ids
     }
 
-    package static func write(ancestors: [HistoryID], into writer: inout ByteWriter) {
+    package static func write(ancestors: [ClusterID], into writer: inout ByteWriter) {
         writer.writeInt32(Int32(ancestors.count))
         for id in ancestors { writer.writeInt64(id.rawValue) }
     }

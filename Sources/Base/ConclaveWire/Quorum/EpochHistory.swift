@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// A record of the most recent epochs in a transaction history, which leaders send to their followers and observers. It
-/// includes only epochs whose leader had a quorum and supported history ids.
+/// includes only epochs whose leader had a quorum and supported cluster ids.
 ///
 /// Comparing two records shows where two copies of a history diverged, even after the logs from that time have been
 /// deleted. Each entry is valid on its own, so missing entries can hide a divergence but never suggest a false one.

@@ -2,7 +2,7 @@ import ConclaveCore
 
 /// A random id that distinguishes one ensemble's transaction history from all others. Zxids cannot do that, because
 /// every ensemble starts counting at 0x100000001.
-package struct HistoryID: Hashable, Sendable, CustomStringConvertible {
+package struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     /// The id's value. It is never 0, because 0 means "no id" on the wire and in files.
     package let rawValue: Int64
 
@@ -20,7 +20,7 @@ package struct HistoryID: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The status of a server's history id: absent, proposed by a leader, or stored by a quorum.
+/// The status of a server's cluster id: absent, proposed by a leader, or stored by a quorum.
 ///
 /// ```
 /// long id, 0 for none | int epoch in which it was proposed, 0 if it is settled
@@ -28,21 +28,21 @@ package struct HistoryID: Hashable, Sendable, CustomStringConvertible {
 package enum HistoryClaim: Equatable, Sendable {
     case unnamed
     /// The leader of this epoch has proposed the id. A later leader may still propose a different id.
-    case proposed(HistoryID, epoch: Int64)
+    case proposed(ClusterID, epoch: Int64)
     /// A quorum has stored the id, so it is final. Servers refuse each other only if their settled ids differ.
-    case settled(HistoryID)
+    case settled(ClusterID)
 
-    package var id: HistoryID? {
+    package var id: ClusterID? {
         switch self {
         case .unnamed: nil
         case .proposed(let id, _), .settled(let id): id
         }
     }
 
-    package var settledID: HistoryID? { if case .settled(let id) = self { id } else { nil } }
+    package var settledID: ClusterID? { if case .settled(let id) = self { id } else { nil } }
 
     /// Returns the other server's id if both ids are settled and differ, which proves that the histories differ.
-    package func rival(in other: HistoryClaim?) -> HistoryID? {
+    package func rival(in other: HistoryClaim?) -> ClusterID? {
         guard let own = settledID, let theirs = other?.settledID, own != theirs else { return nil }
         return theirs
     }
@@ -50,7 +50,7 @@ package enum HistoryClaim: Equatable, Sendable {
     package init(from reader: inout ByteReader) throws(DecodingError) {
         let (number, epoch) = (try reader.readInt64(), try reader.readInt32())
         self =
-            HistoryID(rawValue: number).map { epoch == 0 ? .settled($0) : .proposed($0, epoch: Int64(epoch)) }
+            ClusterID(rawValue: number).map { epoch == 0 ? .settled($0) : .proposed($0, epoch: Int64(epoch)) }
             ?? .unnamed
     }
 
@@ -78,7 +78,7 @@ package enum HistoryClaim: Equatable, Sendable {
     }
 }
 
-/// The payload of a DIFF, TRUNC or SNAP packet for learners that support history ids. It lets the learner check whether
+/// The payload of a DIFF, TRUNC or SNAP packet for learners that support cluster ids. It lets the learner check whether
 /// its history has diverged from the leader's.
 ///
 /// ```

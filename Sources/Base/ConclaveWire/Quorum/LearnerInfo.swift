@@ -70,7 +70,7 @@ package struct LeaderInfo: Equatable, Sendable {
     package var revalidation: RevalidationLevel
     /// The longest interval between two PINGs from this leader, or 0 if it makes no such promise.
     package var beatMilliseconds: Int32
-    /// The status of the leader's history id, or `nil` if the leader does not support history ids.
+    /// The status of the leader's cluster id, or `nil` if the leader does not support cluster ids.
     package var history: HistoryClaim?
 
     package init(
@@ -107,7 +107,7 @@ package struct AckEpoch: Equatable, Sendable {
     /// The epoch of the learner's current history. It is `nil` (-1 on the wire) if the learner had already accepted the
     /// new epoch, in which case this acknowledgement must not count towards the quorum.
     package var currentEpoch: Int64?
-    /// The status of the learner's history id. It is sent only if the leader has sent its own status.
+    /// The status of the learner's cluster id. It is sent only if the leader has sent its own status.
     package var history: HistoryClaim?
 
     package init(currentEpoch: Int64?) { self.currentEpoch = currentEpoch }

@@ -5,7 +5,7 @@ import ConclaveWire
 /// Creates a server's data directory during a restore, so that the server finds either all of the data or none.
 ///
 /// The files are written to a staging folder, which is then renamed to `version-2`. An existing `version-2` may be a
-/// link or a mount point, so it is kept and the files are staged inside it under temporary names. The history id is
+/// link or a mount point, so it is kept and the files are staged inside it under temporary names. The cluster id is
 /// renamed first, so that a server never finds the data without it. The snapshot is renamed next, since a server can
 /// derive missing epoch files from it.
 package struct RestoredDirectory: Sendable {
@@ -51,7 +51,7 @@ package struct RestoredDirectory: Sendable {
     }
 
     /// Stages all files for `publish`, replacing any that an interrupted restore left behind.
-    package func stage(_ body: some SnapshotBody, as history: HistoryID, on disk: some Disk) throws(StorageError) {
+    package func stage(_ body: some SnapshotBody, as history: ClusterID, on disk: some Disk) throws(StorageError) {
         var volume = Volume(disk: disk)
         let isInPlace = try volume.exists(folder)
         let (place, mark) = isInPlace ? (folder, Self.mark) : (staging, "")

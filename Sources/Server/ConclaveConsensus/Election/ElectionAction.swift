@@ -24,7 +24,7 @@ package enum ElectionAction: Equatable, Sendable {
     case foundHistory
     /// This server runs on files copied from another server. It now knows every other voter's last zxid, and may vote.
     case heardAllVoters
-    /// Another server has a different history id (cluster id). Its votes are ignored.
-    case otherHistory(HistoryID, of: ServerID)
+    /// Another server has a different cluster id. Its votes are ignored.
+    case otherHistory(ClusterID, of: ServerID)
     case log(ServerEvent)
 }

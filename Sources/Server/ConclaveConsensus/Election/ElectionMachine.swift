@@ -316,10 +316,10 @@ package struct ElectionMachine: Sendable {
         if isGone, looking.proposal.leader == server { begin(looking.own, now: now) } else { considerEnd(now: now) }
     }
 
-    /// Ignores the vote of a server with a different history id, and replies so that it learns this server's id. While
+    /// Ignores the vote of a server with a different cluster id, and replies so that it learns this server's id. While
     /// this server is looking it replies only once, so that the two do not answer each other forever.
     private mutating func ignoreOtherHistory(
-        _ server: ServerID, of id: HistoryID, _ notification: ElectionNotification, isNews: Bool, now: Instant
+        _ server: ServerID, of id: ClusterID, _ notification: ElectionNotification, isNews: Bool, now: Instant
     ) {
         actions.append(.otherHistory(id, of: server))
         if isListed(server) { peerHistories.noteNotLeading(server) }

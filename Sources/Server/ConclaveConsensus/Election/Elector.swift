@@ -21,7 +21,7 @@ package struct Elector: Sendable {
         /// See ``ElectionAction/heardAllVoters``.
         case heardAllVoters
         /// See ``ElectionAction/otherHistory(_:of:)``.
-        case otherHistory(HistoryID, of: ServerID)
+        case otherHistory(ClusterID, of: ServerID)
         case repair(RepairMessage, from: ServerID)
         /// See ``ElectionLinkAction/pulse(from:)``.
         case pulse(from: ServerID)
@@ -76,8 +76,8 @@ package struct Elector: Sendable {
         (links.monitor.ownDelays, machine.greetings.lastWrite) = (delays, lastWrite)
     }
 
-    /// The history id of a peer that leads or follows, if such a peer has been heard.
-    package var establishedID: HistoryID? { machine.greetings.establishedID }
+    /// The cluster id of a peer that leads or follows, if such a peer has been heard.
+    package var establishedID: ClusterID? { machine.greetings.establishedID }
 
     /// The settings, round-trip times and delays of the other servers.
     package var monitor: PeerMonitor { links.monitor }

@@ -3,7 +3,7 @@ import ConclaveWire
 
 /// The history descriptions (greetings) that this server and the other listed servers attach to their votes.
 struct Greetings: Sendable {
-    /// This server's greeting; `nil` if history ids are not used.
+    /// This server's greeting; `nil` if cluster ids are not used.
     var own: HistorySummary?
     var lastWrite: HistorySummary.LastWrite?
     /// The latest greeting from each other server.
@@ -18,15 +18,15 @@ struct Greetings: Sendable {
 
     mutating func forget(unless isListed: (ServerID) -> Bool) { heard.removeAll { !isListed($0.server) } }
 
-    /// Returns the history id in `greeting` if it differs from this server's id.
-    func rival(in greeting: HistorySummary?) -> HistoryID? {
+    /// Returns the cluster id in `greeting` if it differs from this server's id.
+    func rival(in greeting: HistorySummary?) -> ClusterID? {
         guard let id = own?.id, let theirs = greeting?.id, id != theirs else { return nil }
         return theirs
     }
 
     func last(of server: ServerID) -> HistorySummary? { heard.first { $0.server == server }?.greeting }
 
-    var establishedID: HistoryID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
+    var establishedID: ClusterID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 
     func isOfAnotherHistory(_ server: ServerID) -> Bool {
         heard.contains { $0.server == server && rival(in: $0.greeting) != nil }

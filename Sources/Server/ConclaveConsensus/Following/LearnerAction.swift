@@ -24,7 +24,7 @@ package enum LearnerAction: Equatable, Sendable {
     /// leader sent has been synced already.
     case saveCurrentEpoch(Int64)
 
-    /// Store the history id (cluster id) and its status before any later write.
+    /// Store the cluster id and its status before any later write.
     case saveClaim(HistoryClaim)
 
     // MARK: Replacing the local history with the leader's
@@ -87,8 +87,8 @@ package enum LearnerAction: Equatable, Sendable {
 
     /// Assign a new id to the local history, which has none and is unrelated to the leader's. The role ends next.
     case nameHistory
-    /// The leader has a different history id. The role ends next.
-    case otherHistory(HistoryID)
+    /// The leader has a different cluster id. The role ends next.
+    case otherHistory(ClusterID)
     /// A reconfiguration has designated the next leader. Follow it without an election, or lead if it is this server.
     /// The role ends next.
     case designated(ServerID)

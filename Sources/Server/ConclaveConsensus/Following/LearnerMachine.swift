@@ -58,7 +58,7 @@ package struct LearnerMachine: Sendable {
     private let lastZxid: Zxid
     /// Whether this server has lost data. It then counts towards no quorum until it has the leader's history.
     private let hasForgotten: Bool
-    /// The id, digest and committed point of the local history; `nil` if history ids are not used.
+    /// The id, digest and committed point of the local history; `nil` if cluster ids are not used.
     private var own: LocalHistory?
     /// The description of the leader's history that came with its DIFF, TRUNC or SNAP.
     package private(set) var offer: HistoryOffer?
@@ -317,7 +317,7 @@ package struct LearnerMachine: Sendable {
         guard let info = try? LeaderInfo(packet.data), info.protocolVersion >= LearnerInfo.protocolVersion else {
             return end("server \(leader) speaks a protocol older than release 3.4")
         }
-        guard hasSameHistoryID(info.history) else { return }
+        guard hasSameClusterID(info.history) else { return }
         detector.beatMilliseconds = Int64(info.beatMilliseconds)
         switch discovery.offered(packet.zxid.rawValue >> 32, info, to: role) {
         case .promise:
@@ -329,8 +329,8 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// Returns `false` and ends the attempt if the leader has a different history id.
-    private mutating func hasSameHistoryID(_ claim: HistoryClaim?) -> Bool {
+    /// Returns `false` and ends the attempt if the leader has a different cluster id.
+    private mutating func hasSameClusterID(_ claim: HistoryClaim?) -> Bool {
         guard let id = own?.claim.rival(in: claim) else { return true }
         actions.append(.otherHistory(id))
         end("cluster id mismatch: server \(leader) has another history")
@@ -398,7 +398,7 @@ package struct LearnerMachine: Sendable {
     /// - Returns: whether to proceed with the packet. If all files must be set aside, only a snapshot will do.
     private mutating func preservesLocalHistory(from opening: QuorumPacket) -> Bool {
         offer = HistoryOffer(opening.data)
-        guard hasSameHistoryID(offer?.claim) else { return false }
+        guard hasSameClusterID(offer?.claim) else { return false }
         if own?.isStranger(to: offer, last: lastZxid) == true {
             actions.append(.nameHistory)
             end("server \(leader) has begun a history without the data of this server")
@@ -417,7 +417,7 @@ package struct LearnerMachine: Sendable {
         return false
     }
 
-    /// Adopts the leader's history id unless the local id is settled. Returns whether a changed id is being stored.
+    /// Adopts the leader's cluster id unless the local id is settled. Returns whether a changed id is being stored.
     private mutating func take(_ claim: HistoryClaim?) -> Bool {
         guard let claim, claim != .unnamed, let known = own?.claim, known.settledID == nil, known != claim else {
             return false
@@ -508,7 +508,7 @@ package struct LearnerMachine: Sendable {
     private mutating func saveEpochIfSecured() {
         guard case .securing(let zxid) = phase else { return }
         if let first = backlog.unsynced.first, first.zxid <= zxid { return }
-        // A changed history id also requires the disk write, because the leader takes the ACK as proof that the id is
+        // A changed cluster id also requires the disk write, because the leader takes the ACK as proof that the id is
         // stored.
         if !take(offer?.claim), epoch == discovery.currentEpoch, !hasForgotten {
             acknowledge()
@@ -534,7 +534,7 @@ package struct LearnerMachine: Sendable {
 
     /// Handles UPTODATE, which means that a quorum has the leader's history and the learner may serve.
     private mutating func receivedUpToDate(_ claim: HistoryClaim?) {
-        guard hasSameHistoryID(claim) else { return }
+        guard hasSameClusterID(claim) else { return }
         if phase == .acknowledged || phase == .serving, claim?.settledID != nil { _ = take(claim) }
         switch phase {
         case .acknowledged: break

@@ -43,7 +43,7 @@ package struct LocalHistory: Sendable {
         self.isTreeCorrupt = isTreeCorrupt
     }
 
-    /// Whether a standalone server of a release without history ids wrote this history, and the leader's history
+    /// Whether a standalone server of a release without cluster ids wrote this history, and the leader's history
     /// contains none of it.
     func isStranger(to offer: HistoryOffer?, last: Zxid) -> Bool {
         guard let offer, wasAlone, claim.settledID == nil, last > .zero else { return false }
@@ -77,7 +77,7 @@ package struct LocalHistory: Sendable {
         if wasAlone, offer?.shared != last {
             return .everything("ran standalone up to \(last), and its leader shows none of those transactions")
         }
-        // Without a digest, nothing proves that the leader has the uncommitted tail. A release without history ids may
+        // Without a digest, nothing proves that the leader has the uncommitted tail. A release without cluster ids may
         // have written that tail standalone.
         let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil
         let certain = isUnproven ? min(shared, known) : shared

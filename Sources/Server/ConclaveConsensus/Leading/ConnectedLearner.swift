@@ -46,7 +46,7 @@ struct ConnectedLearner: Sendable {
     private(set) var isObserver = false
     /// `false` for old releases without the epoch handshake, which get no LEADERINFO and send no ACKEPOCH.
     private(set) var knowsEpochs = true
-    /// Whether the learner supports history ids, which it shows by reporting its id or the lack of one.
+    /// Whether the learner supports cluster ids, which it shows by reporting its id or the lack of one.
     var knowsIDs = false
     /// Whether the learner is known to sync its history before it stores the epoch. Apache's servers do so only from
     /// 3.8.5 and 3.9.2 on, and do not tell their version.

@@ -13,7 +13,7 @@ package enum LeaderAction: Equatable, Sendable {
     case saveAcceptedEpoch(Int64)
     /// Store the epoch, then call ``LeaderMachine/savedCurrentEpoch(now:)``.
     case saveCurrentEpoch(Int64)
-    /// Store the history id (cluster id) and its status before any later write.
+    /// Store the cluster id and its status before any later write.
     case saveClaim(HistoryClaim)
     /// Install and persist a configuration that is now in force. `leader` is the server that leads under it.
     case adopt(EnsembleConfiguration, leader: ServerID)
@@ -65,7 +65,7 @@ package enum LinkCloseReason: Equatable, Sendable {
     case configurationIsNewer(Int64)
     /// The learner has a newer history, so this server must not lead it.
     case historyIsNewer(epoch: Int64, Zxid)
-    case otherHistory(HistoryID)
+    case otherHistory(ClusterID)
     /// The learner has accepted the highest possible epoch.
     case epochIsUsedUp(Int64)
     case silent(milliseconds: Int64)

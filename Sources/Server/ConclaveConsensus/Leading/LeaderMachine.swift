@@ -36,8 +36,8 @@ package struct LeaderMachine: Sendable {
     private(set) var history: CommittedLog
     /// This server's epoch and last zxid when it was elected.
     private let own: (currentEpoch: Int64, lastZxid: Zxid)
-    /// The agreement on the history id (cluster id); `nil` if ids are not used.
-    package private(set) var naming: HistoryIDAgreement?
+    /// The agreement on the cluster id; `nil` if ids are not used.
+    package private(set) var naming: ClusterIDAgreement?
 
     private(set) var quorum: JointQuorum
     private var learners = LearnerSet()
@@ -77,7 +77,7 @@ package struct LeaderMachine: Sendable {
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, lastSeen: EnsembleConfiguration? = nil,
         acceptedEpoch: Int64, currentEpoch: Int64, lastZxid: Zxid, history: CommittedLog,
-        naming: HistoryIDAgreement? = nil, now: Instant
+        naming: ClusterIDAgreement? = nil, now: Instant
     ) {
         (self.options, self.naming) = (options, naming)
         quorum = JointQuorum(configuration, leader: options.myID)
@@ -113,7 +113,7 @@ package struct LeaderMachine: Sendable {
     package init(
         relayingIn epoch: Int64, revalidation: RevalidationLevel, options: EnsembleOptions,
         configuration: EnsembleConfiguration, lastZxid: Zxid, history: CommittedLog,
-        naming: HistoryIDAgreement? = nil, now: Instant
+        naming: ClusterIDAgreement? = nil, now: Instant
     ) {
         self.init(
             options: options, configuration: configuration, acceptedEpoch: epoch - 1, currentEpoch: epoch,
@@ -335,7 +335,7 @@ package struct LeaderMachine: Sendable {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
         }
-        guard checkHistoryID(ack.history, slot: slot) else { return }
+        guard checkClusterID(ack.history, slot: slot) else { return }
         // A learner without data, or without a new promise, does not count towards the quorum.
         if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
             supporters.insert(voter)
@@ -390,8 +390,8 @@ package struct LeaderMachine: Sendable {
 
     // MARK: The id of the history
 
-    /// Handles the history id in ACKEPOCH. Returns `false` if the learner was dropped because its id differs.
-    private mutating func checkHistoryID(_ other: HistoryClaim?, slot: Int) -> Bool {
+    /// Handles the cluster id in ACKEPOCH. Returns `false` if the learner was dropped because its id differs.
+    private mutating func checkClusterID(_ other: HistoryClaim?, slot: Int) -> Bool {
         guard let other, let before = naming?.claim else { return true }
         if let id = naming?.rival(in: other) {
             drop(slot, .otherHistory(id))
@@ -408,14 +408,14 @@ package struct LeaderMachine: Sendable {
         return true
     }
 
-    /// Records that a voter has stored the history id with the epoch, and announces the id once a quorum has.
+    /// Records that a voter has stored the cluster id with the epoch, and announces the id once a quorum has.
     private mutating func countID(of voter: ServerID) {
         guard !isRelay, naming?.stored(by: voter, quorum: quorum) == true, let naming else { return }
         actions.append(.saveClaim(naming.claim))
         announce(naming.claim)
     }
 
-    /// Sends a settled history id to the learners that already serve, in a second UPTODATE.
+    /// Sends a settled cluster id to the learners that already serve, in a second UPTODATE.
     package mutating func announce(_ claim: HistoryClaim) {
         naming?.claim = claim
         for slot in learners.indices where learners[slot].stage == .serving && learners[slot].knowsIDs {

@@ -56,7 +56,7 @@ struct Healing: Sendable {
 
     /// Starts healing because the election has shown that other servers have data while this server is empty.
     mutating func foundHistory(_ member: inout Member) {
-        member.updateLineage { [others = member.membership.otherVoters] in $0.mayHaveMet(others) }
+        member.updateHistory { [others = member.membership.otherVoters] in $0.mayHaveMet(others) }
         become(.blank, &member)
         awaitHealing(.info, "has no data, but other servers do", &member)
     }

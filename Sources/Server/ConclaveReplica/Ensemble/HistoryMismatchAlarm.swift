@@ -1,19 +1,19 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Schedules the warnings and errors about servers that have a different history id (cluster id).
+/// Schedules the warnings and errors about servers that have a different cluster id.
 struct HistoryMismatchAlarm: Sendable {
     /// A server with another history.
     struct Rival: Sendable, CustomStringConvertible {
         let server: ServerID
-        let id: HistoryID
+        let id: ClusterID
         /// The server's last transaction; `nil` if its release does not report that.
         let lastWrite: HistorySummary.LastWrite?
 
         var description: String { "server \(server) has history \(id)" + (lastWrite.map { " (\($0))" } ?? "") }
     }
 
-    /// A voter with a different history id that has been heard since this server last served.
+    /// A voter with a different cluster id that has been heard since this server last served.
     private(set) var rival: Rival?
     /// When this server, if it still has no leader, next logs an error for the operator.
     private(set) var nextAlert = Instant.distantFuture

@@ -46,7 +46,7 @@ package struct ServerInspector {
     /// Since when the oldest write waits for its sync; `nil` if none does.
     package var diskWaitsSince: Instant? { replica.member.diskWaitsSince }
     /// Whether the server's data are missing or corrupt, and must be fetched from other servers.
-    package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.lineage.isTreeCorrupt }
+    package var needsData: Bool { replica.isHealing || !role.hasQuorum && replica.member.history.isTreeCorrupt }
 
     /// The followers and observers that replicate from this server.
     package var learners: [LearnerReport] {
@@ -54,7 +54,7 @@ package struct ServerInspector {
     }
 
     /// The id of the history, if it has one.
-    package var history: String? { replica.historyID?.description }
+    package var history: String? { replica.clusterID?.description }
     package var snapshot: SnapshotState {
         let snapshots = replica.member.snapshots
         return snapshots.notBefore > replica.member.now
@@ -172,8 +172,8 @@ extension ReplicaMachine {
     package var currentEpoch: Int64 { member.log.currentEpoch }
     /// Who leads, as far as this server knows.
     package var leaderID: ServerID? { phase == .leading ? options.myID : role.learning?.value.machine.leader }
-    /// The history id (cluster id); `nil` until a quorum has agreed on one.
-    package var historyID: HistoryID? { member.lineage.claim.settledID }
+    /// The cluster id; `nil` until a quorum has agreed on one.
+    package var clusterID: ClusterID? { member.history.claim.settledID }
     package var isHealing: Bool { member.isHealing }
 
     /// See ``Membership``.

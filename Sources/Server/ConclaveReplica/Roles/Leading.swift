@@ -116,7 +116,7 @@ struct Leading: Sendable {
             revalidate(session, of: link, timeoutMilliseconds: timeout, purpose: purpose, &member)
         case .saveAcceptedEpoch(let epoch): member.storage.add(.saveAcceptedEpoch(epoch))
         case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: hub.machine.naming?.trail)
-        case .saveClaim(let claim): member.updateLineage { $0.claim = claim }
+        case .saveClaim(let claim): member.updateHistory { $0.claim = claim }
         case .adopt(let configuration, let next):
             // If another server leads under the new configuration, the machine steps down once its learners have been
             // told.
@@ -124,8 +124,8 @@ struct Leading: Sendable {
             member.adopt(configuration)
             refreshView(&member)
         case .activate(let epoch):
-            member.lineage.joined(hub.machine.naming?.trail)
-            member.updateLineage()
+            member.history.joined(hub.machine.naming?.trail)
+            member.updateHistory()
             member.serve(as: .leader, in: epoch)
             refreshView(&member)
             member.actions.log(.info, "this server leads epoch \(epoch)", .leading)

@@ -46,7 +46,7 @@ struct Learning: Sendable {
             options: options, role: role, leader: leader, acceptedEpoch: member.log.acceptedEpoch,
             currentEpoch: member.log.currentEpoch, lastZxid: member.log.lastLogged, wantsSnapshotIn: wantsSnapshotIn,
             configuration: member.membership.configuration, hasForgotten: member.isHealing,
-            own: member.elector.greeting == nil ? nil : member.lineage.own(digest: member.digest), now: member.now)
+            own: member.elector.greeting == nil ? nil : member.history.own(digest: member.digest), now: member.now)
     }
 
     /// Closes all connections. Observers are first sent the pending commits, which may designate the next leader.
@@ -177,10 +177,10 @@ struct Learning: Sendable {
         return nil
     }
 
-    /// Treats a digest mismatch as local corruption, unless this leader supplied the tree or lacks history ids. An
+    /// Treats a digest mismatch as local corruption, unless this leader supplied the tree or lacks cluster ids. An
     /// Apache server's digest can go wrong when it catches up under load.
     func markTreeCorrupt(_ member: inout Member) -> String? {
-        machine.offer != nil && machine.leader != member.lineage.donor ? member.markTreeCorrupt() : nil
+        machine.offer != nil && machine.leader != member.history.donor ? member.markTreeCorrupt() : nil
     }
 
     // MARK: A turn
@@ -241,10 +241,10 @@ struct Learning: Sendable {
         case .saveAcceptedEpoch(let epoch): member.promise(epoch)
         case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: machine.offer?.trail)
         case .saveClaim(let claim):
-            member.updateLineage { $0.claim = claim }
+            member.updateHistory { $0.claim = claim }
             relay?.machine.announce(claim)
-        case .keep(let divergence): member.actions.append(.log(member.lineage.keep(divergence)))
-        case .nameHistory: member.updateLineage { $0.rename() }
+        case .keep(let divergence): member.actions.append(.log(member.history.keep(divergence)))
+        case .nameHistory: member.updateHistory { $0.rename() }
         case .otherHistory(let id): member.met(id, of: machine.leader)
         case .truncate(let zxid): member.storage.add(.reload(truncatingTo: zxid))
         case .beginSnapshot: beginSnapshot(&member)
@@ -311,11 +311,11 @@ struct Learning: Sendable {
             window.setRoundTrip(milliseconds: member.elector.roundTripMilliseconds)
             forwards = ForwardQueue(window: window)
         }
-        member.lineage.joined(machine.offer?.trail)
-        // A leader without support for history ids sends none. Remember its other followers' id, in order to propose it
+        member.history.joined(machine.offer?.trail)
+        // A leader without support for cluster ids sends none. Remember its other followers' id, in order to propose it
         // later.
-        if machine.offer == nil, member.lineage.claim.settledID == nil, let id = member.elector.establishedID {
-            member.updateLineage { $0.claim = .proposed(id, epoch: epoch) }
+        if machine.offer == nil, member.history.claim.settledID == nil, let id = member.elector.establishedID {
+            member.updateHistory { $0.claim = .proposed(id, epoch: epoch) }
         }
         member.recordSoleVoter()
         member.serve(

@@ -64,7 +64,7 @@ struct OpenedData {
                     loader = empty
                     (store, found) = try recovery.open(member: id.rawValue, into: &loader)
                 }
-                found.lineage.hadWrongDigest = !loader.digestMismatches.isEmpty
+                found.history.hadWrongDigest = !loader.digestMismatches.isEmpty
                 if ensemble.configuration.voters == [id], ensemble.pending == nil {
                     try refuseDamage(found)
                     if !wasAgreedOn(ensemble.configuration, loader.tree) { try recovery.checkMayVoteAlone(with: found) }
@@ -130,7 +130,7 @@ struct OpenedData {
     /// Otherwise servers that were each tried out alone would have conflicting histories and could not form an
     /// ensemble.
     private static func isUnusedStandalone(_ found: MemberData, _ tree: DataTree) -> Bool {
-        let wasAlone = found.lineage.record.map { $0.deployment == .alone } ?? (tree.lastProcessed > .zero)
+        let wasAlone = found.history.record.map { $0.deployment == .alone } ?? (tree.lastProcessed > .zero)
         guard wasAlone, found.soundness == .whole, found.epochs.current == 0, tree.lastProcessed.epoch == 0 else {
             return false
         }

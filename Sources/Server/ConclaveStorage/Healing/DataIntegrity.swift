@@ -26,7 +26,7 @@ package struct MemberData: Sendable {
     /// The operator has discarded this server's data in favour of another server's, so this server must not begin a new
     /// history.
     package var needsHistory = false
-    package var lineage = StoredLineage()
+    package var history = StoredHistory()
     /// The shell command with which the operator lets the server continue without the lost data.
     package var acceptLossCommand = ""
 

@@ -14,8 +14,8 @@ package struct LiveDataReader<D: Disk> {
     /// The last zxid that the server had synced at ``open()``. It is `nil` for Apache's server, which does not record
     /// it.
     package private(set) var synced: Zxid?
-    /// The server's history id, or `nil` if it has none.
-    package private(set) var history: HistoryID?
+    /// The server's cluster id, or `nil` if it has none.
+    package private(set) var history: ClusterID?
     /// The corruption that ended the reading of a log. It is cleared if the next log continues with the next zxid.
     package private(set) var damage: StorageError?
     /// Whether the last two transactions that were read came from the same file.

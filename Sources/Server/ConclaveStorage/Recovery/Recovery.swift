@@ -51,7 +51,7 @@ package struct Recovery<D: Disk> {
         try opening { recovery throws(StorageError) in try recovery.load(into: &target) }
     }
 
-    /// Recovers a standalone server, and assigns a history id if there is none.
+    /// Recovers a standalone server, and assigns a cluster id if there is none.
     ///
     /// - Throws: recovery errors, and also if the files belong to a member of an ensemble with several voters, or if
     ///   the log folder of the previous run is missing.
@@ -119,8 +119,8 @@ package struct Recovery<D: Disk> {
             data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && parts.lastZxid <= .zero
             if !data.needsHistory { try parts.volume.remove(mark) }
         }
-        data.lineage = try StoredLineage(in: directory, seed: options.seed, &parts.volume)
-        data.acceptLossCommand = data.lineage.command(.acceptLoss)
+        data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
+        data.acceptLossCommand = data.history.command(.acceptLoss)
         return data
     }
 
@@ -153,16 +153,16 @@ package struct Recovery<D: Disk> {
     private mutating func recoverStandalone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
         try directory.prepare(&parts.volume)
         var data = MemberData()
-        data.lineage = try StoredLineage(in: directory, seed: options.seed, &parts.volume)
-        let found = data.lineage.record
+        data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
+        let found = data.history.record
         let hasLost = try loadAlone(&data, into: &target)
-        var random = SeededRandom(seed: data.lineage.seed)
+        var random = SeededRandom(seed: data.history.seed)
         let kept = found?.deployment == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
         let epoch = max(
             Int64(max(parts.lastZxid, .zero).epoch),
             (try? parts.member.readEpoch(FileName.currentEpoch, &parts.volume)) ?? 0)
         var record = HistoryRecord(
-            .settled(kept ?? HistoryID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
+            .settled(kept ?? ClusterID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
         if !data.recovered.isNew { record.ancestors = found?.ancestors ?? [] }
         if record != found { try record.publish(in: directory.snapshots, &parts.volume) }
         if kept == nil, let member = try MemberRecord.read(in: directory.snapshots, &parts.volume) {
@@ -171,7 +171,7 @@ package struct Recovery<D: Disk> {
                     + "of their own now, so the server cannot rejoin that ensemble")
         }
         try Decision.acceptLoss.remove(from: directory, &parts.volume)
-        (data.lineage.record, data.lineage.seed) = (record, random.next())
+        (data.history.record, data.history.seed) = (record, random.next())
         return data
     }
 
@@ -181,7 +181,7 @@ package struct Recovery<D: Disk> {
     {
         let untouched = try Decision.acceptLoss.isPending(in: directory, &parts.volume) ? target : nil
         do throws(StorageError) {
-            if let found = data.lineage.record, try !directory.snapshotFiles(&parts.volume).isEmpty {
+            if let found = data.history.record, try !directory.snapshotFiles(&parts.volume).isEmpty {
                 try checkMayRunStandalone(on: found)
             }
             data.recovered = try load(into: &target)
@@ -219,7 +219,7 @@ package struct Recovery<D: Disk> {
     /// operator's configuration lists no other voter.
     package func checkMayVoteAlone(with data: MemberData) throws(StorageError) {
         // A server that was restored from a backup has an empty `met` list and may vote alone.
-        guard let record = data.lineage.record, record.deployment == .ensemble, record.met != [],
+        guard let record = data.history.record, record.deployment == .ensemble, record.met != [],
             data.epochs.current > 0
         else { return }
         throw missingVotersError

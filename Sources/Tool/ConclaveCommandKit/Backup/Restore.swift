@@ -61,12 +61,12 @@ package struct Restore {
             locks.append(try Backup.lock(target.path, against: "a server"))
             try target.checkIsFree(on: disk)
         }
-        // Derive the history id from the restored state. Each machine may run its own restore, and identical results
+        // Derive the cluster id from the restored state. Each machine may run its own restore, and identical results
         // must get the same id.
         var origin = SeededRandom(
             seed: UInt64(bitPattern: snapshot.digest.digest.value ^ (try folder.history()?.rawValue ?? 0)))
         var random = SeededRandom(seed: origin.next() ^ UInt64(bitPattern: snapshot.digest.zxid.rawValue))
-        let history = HistoryID(random: random.next())
+        let history = ClusterID(random: random.next())
         for target in targets { try target.stage(snapshot, as: history, on: disk) }
         do throws(StorageError) { if records { try folder.publish(report.record) } } catch {
             throw Self.unrecordable(error)

@@ -24,7 +24,7 @@ struct HistoryOfferTests {
     func fuzzed() {
         var trail = EpochHistory()
         for epoch: Int64 in 1...200 { trail.begin(epoch, tag: -epoch, behind: zxid(epoch - 1, 3)) }
-        let offer = HistoryOffer(.settled(HistoryID(random: 7)), shared: zxid(3, 1), digest: -1, trail: trail)
+        let offer = HistoryOffer(.settled(ClusterID(random: 7)), shared: zxid(3, 1), digest: -1, trail: trail)
         #expect(HistoryOffer(offer.data) == offer && offer.data.count < 1_400)
         var random = SeededRandom(seed: 27)
         for _ in 0..<500 {

@@ -91,7 +91,7 @@ struct LeaderHarness {
         return link
     }
 
-    /// - Parameter isApache: whether the packet lacks the history id, by which Conclave's learners are recognised.
+    /// - Parameter isApache: whether the packet lacks the cluster id, by which Conclave's learners are recognised.
     mutating func ackEpoch(_ link: LinkID, current: Int64?, last: Zxid, isApache: Bool = false) {
         var ack = AckEpoch(currentEpoch: current)
         if !isApache { ack.history = .unnamed }

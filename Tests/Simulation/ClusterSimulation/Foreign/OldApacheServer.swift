@@ -3,7 +3,7 @@ import ConclaveWire
 
 /// Makes a simulated server behave towards its peers as Apache's did before 3.8.5 and 3.9.2.
 ///
-/// As a follower, it does not report a history id. After a DIFF it stores the epoch first, and logs the transactions
+/// As a follower, it does not report a cluster id. After a DIFF it stores the epoch first, and logs the transactions
 /// some time later (ZOOKEEPER-4643). After SNAP and TRUNC it keeps the safe order. As a leader, it announces one of the
 /// lower levels of revalidation, so that its learners use their fallbacks.
 ///

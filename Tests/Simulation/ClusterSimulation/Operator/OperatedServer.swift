@@ -79,9 +79,9 @@ final class OperatedServer {
         case .alone: (store, found) = try recovery.openStandalone(into: &loader)
         case .aloneAsEarlierRelease: (store, found.recovered) = try recovery.open(into: &loader)
         }
-        found.lineage.hadWrongDigest = !loader.digestMismatches.isEmpty
-        if settings.planted == .forgetsHistoryID || settings.planted == .keepsNothing {
-            found.lineage.record?.claim = .unnamed
+        found.history.hadWrongDigest = !loader.digestMismatches.isEmpty
+        if settings.planted == .forgetsClusterID || settings.planted == .keepsNothing {
+            found.history.record?.claim = .unnamed
         }
         var replica = machine(
             ServerMachine(options: server, tree: loader.tree, commandWords: [], at: moment), found,

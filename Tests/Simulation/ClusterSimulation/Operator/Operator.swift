@@ -160,7 +160,7 @@ struct Operator {
         }
         var volume = Volume(disk: disk)
         // A disk without faults.
-        try? HistoryRecord(.settled(HistoryID(random: seed)), .ensemble).publish(in: "/data/version-2", &volume)
+        try? HistoryRecord(.settled(ClusterID(random: seed)), .ensemble).publish(in: "/data/version-2", &volume)
         return volume.disk
     }
 
@@ -254,12 +254,12 @@ struct Operator {
             let call = server.said.last { [.cannotHeal, .following, .leading].contains($0.kind) }
             return call?.kind == .cannotHeal ? call.map { (server: server, text: $0.message) } : nil
         }
-        let named = members.filter { $0.replica?.historyID != nil }
+        let named = members.filter { $0.replica?.clusterID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
         let others = calls.filter {
-            $0.text.contains("conclave data give-up '") && $0.server.replica?.historyID != chosen?.replica?.historyID
+            $0.text.contains("conclave data give-up '") && $0.server.replica?.clusterID != chosen?.replica?.clusterID
         }
-        .compactMap { call in call.server.replica?.historyID.map { (server: call.server, id: $0) } }
+        .compactMap { call in call.server.replica?.clusterID.map { (server: call.server, id: $0) } }
         let hasLeader = chosen?.isServing == true
         for (server, id) in others {
             ensemble.note("OPERATOR: gives up history \(id) on server \(server.id)")

@@ -7,7 +7,7 @@ package struct OperatorRun: Sendable {
     /// Mistakes that the judges must find.
     package enum Bug: String, CaseIterable, Sendable {
         /// One restored member rolls the ensemble back.
-        case forgetsHistoryID
+        case forgetsClusterID
         /// Empty servers erase the only copy.
         case keepsNothing
         /// A member serves another tree.

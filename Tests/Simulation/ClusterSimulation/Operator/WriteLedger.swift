@@ -118,7 +118,7 @@ final class WriteLedger {
                 let leader = ensemble.servers.first { $0.id == one.replica?.leaderID && $0.isServing }
                 if one.replica?.leaderID == other.replica?.leaderID, leader != nil,
                     one.replica?.currentEpoch == other.replica?.currentEpoch,
-                    one.replica?.historyID == other.replica?.historyID
+                    one.replica?.clusterID == other.replica?.clusterID
                 {
                     return ensemble.fail(Self.oneTree, text)
                 }

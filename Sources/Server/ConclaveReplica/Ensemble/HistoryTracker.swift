@@ -3,9 +3,9 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Tracks a server's history id (cluster id), how far its history is known to be committed, and which data to preserve
+/// Tracks a server's cluster id, how far its history is known to be committed, and which data to preserve
 /// when a leader's history replaces it.
-struct Lineage: Sendable {
+struct HistoryTracker: Sendable {
     /// The record that was last read from or handed to storage; `nil` if there is none.
     private var saved: HistoryRecord?
     private var record = HistoryRecord(.unnamed, .ensemble, met: nil)
@@ -19,8 +19,8 @@ struct Lineage: Sendable {
     /// The leader whose snapshot last replaced all local files. Later digest mismatches under that leader are blamed on
     /// it.
     private(set) var donor: ServerID?
-    /// The lineage that recovery read from disk at startup.
-    private var stored = StoredLineage()
+    /// The history that recovery read from disk at startup.
+    private var stored = StoredHistory()
 
     private(set) var alarm = HistoryMismatchAlarm()
 
@@ -32,7 +32,7 @@ struct Lineage: Sendable {
     ///   - last: where the log ends.
     ///   - others: the other voters.
     init(_ data: MemberData, last: Zxid, others: [ServerID]) {
-        stored = data.lineage
+        stored = data.history
         (saved, committed, noted) = (stored.record, stored.committed, stored.committed)
         random = SeededRandom(seed: stored.seed)
         // Only standalone servers write in epoch 0.
@@ -96,7 +96,7 @@ struct Lineage: Sendable {
 
     /// Gives the history a new random id, which separates it from all other copies.
     mutating func rename(inEpoch epoch: Int64? = nil) {
-        (record.claim, record.epoch) = (.settled(HistoryID(random: random.next())), epoch ?? record.epoch)
+        (record.claim, record.epoch) = (.settled(ClusterID(random: random.next())), epoch ?? record.epoch)
     }
 
     func own(digest: Int64?) -> LocalHistory {
@@ -105,8 +105,8 @@ struct Lineage: Sendable {
             isTreeCorrupt: isTreeCorrupt)
     }
 
-    mutating func naming(digest: Int64?) -> HistoryIDAgreement {
-        HistoryIDAgreement(record.claim, trail: record.trail, digest: digest, random: &random)
+    mutating func naming(digest: Int64?) -> ClusterIDAgreement {
+        ClusterIDAgreement(record.claim, trail: record.trail, digest: digest, random: &random)
     }
 
     // MARK: Other histories
@@ -119,7 +119,7 @@ struct Lineage: Sendable {
         alarm.alertNow(about: rival)
     }
 
-    /// Records a server with a different history id, and returns a rate-limited warning for the operator.
+    /// Records a server with a different cluster id, and returns a rate-limited warning for the operator.
     mutating func met(
         _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistorySummary.LastWrite, now: Instant
     )
@@ -190,7 +190,7 @@ struct Lineage: Sendable {
     }
 
     /// Records that a leader's snapshot has replaced the local history.
-    /// - Parameter knowsIDs: whether the leader supports history ids. If not, the id of the new history is unknown.
+    /// - Parameter knowsIDs: whether the leader supports cluster ids. If not, the id of the new history is unknown.
     /// - Returns: whether this repaired a corrupt or diverged tree.
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
         defer { (divergence, isTreeCorrupt) = (nil, false) }
@@ -201,7 +201,7 @@ struct Lineage: Sendable {
     }
 
     /// Records that the server serves with a quorum, so that its history is the ensemble's.
-    /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support history ids.
+    /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support cluster ids.
     mutating func joined(_ trail: EpochHistory?) {
         (divergence, isTreeCorrupt) = (nil, false)
         alarm.clear()

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The leader's part in agreeing on a history id (cluster id), and in telling learners how their history relates to its
+/// The leader's part in agreeing on a cluster id, and in telling learners how their history relates to its
 /// own.
 ///
 /// ```
@@ -11,10 +11,10 @@ import ConclaveWire
 ///
 /// This is Paxos with epochs as ballot numbers. The log alone could not carry an id through the epochs of leaders that
 /// do not support ids.
-package struct HistoryIDAgreement: Sendable {
+package struct ClusterIDAgreement: Sendable {
     package var claim: HistoryClaim
     /// The id to propose if no voter reports one.
-    package var spare: HistoryID
+    package var spare: ClusterID
     private let digest: Int64?
     private let tag: Int64
     /// The recent epochs, each with the last zxid that preceded it. This leader's epoch is added once a quorum has
@@ -34,12 +34,12 @@ package struct HistoryIDAgreement: Sendable {
         self.claim = claim
         self.trail = trail
         self.digest = digest
-        spare = HistoryID(random: random.next())
+        spare = ClusterID(random: random.next())
         tag = Int64(bitPattern: random.next())
     }
 
     /// Returns the id in a learner's claim if it identifies a different history.
-    func rival(in other: HistoryClaim) -> HistoryID? {
+    func rival(in other: HistoryClaim) -> ClusterID? {
         guard isConclusive, let own = claim.id else { return claim.rival(in: other) }
         return HistoryClaim.settled(own).rival(in: other)
     }

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// The id of a history, and what is kept of a history that is replaced.
-@Suite(.aside) struct LineageStorageTests {
+@Suite(.aside) struct HistoryRecordTests {
     private static let replaced = History.versionFolder + "/" + FileName.replaced + "/"
 
     @discardableResult
@@ -26,15 +26,15 @@ import Testing
     @Test("Files without an id get one and keep it; no flipped bit gives another without being noticed")
     func named() throws {
         var disk = try History.threeFiles()
-        let record = try #require(try alone(&disk).lineage.record)
+        let record = try #require(try alone(&disk).history.record)
         #expect(record.claim.settledID != nil)
-        #expect(try alone(&disk, seed: 2).lineage.record == record)
+        #expect(try alone(&disk, seed: 2).history.record == record)
         let path = History.versionFolder + "/" + FileName.history
         for bit in stride(from: 0, to: try #require(disk.contents(of: path)).count * 8, by: 5) {
             var (damaged, target) = (disk, ModelTarget())
             damaged.flipBit(bit, in: path)
             var recovery = History.recovery(damaged)
-            #expect(try recovery.open(member: 1, into: &target).found.lineage.record == nil)
+            #expect(try recovery.open(member: 1, into: &target).found.history.record == nil)
         }
     }
 
@@ -52,7 +52,7 @@ import Testing
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
         var store = try recovery.open(member: 1, into: &target).store
         try store.setAcceptedEpoch(1)
-        try store.save(HistoryRecord(.settled(HistoryID(random: 7)), .ensemble))
+        try store.save(HistoryRecord(.settled(ClusterID(random: 7)), .ensemble))
         try store.setCurrentEpoch(1)
         try store.close()
         var disk = store.disk.afterCleanEnd()
@@ -62,7 +62,7 @@ import Testing
                 "conclave data continue-alone") == true)
         disk.lose(path)
         let found = try alone(&disk)
-        #expect(found.lineage.record?.claim.settledID?.rawValue ?? 7 != 7 && found.recovered.warnings.count == 1)
+        #expect(found.history.record?.claim.settledID?.rawValue ?? 7 != 7 && found.recovered.warnings.count == 1)
     }
 
     @Test(
@@ -72,7 +72,7 @@ import Testing
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
         var store = try recovery.open(member: 1, into: &target).store
         try store.setAcceptedEpoch(1)
-        try store.save(HistoryRecord(.settled(HistoryID(random: 7)), .ensemble, met: hasMet ? [2] : []))
+        try store.save(HistoryRecord(.settled(ClusterID(random: 7)), .ensemble, met: hasMet ? [2] : []))
         try store.setCurrentEpoch(1)
         (recovery, target) = (History.recovery(store.disk.afterCleanEnd()), ModelTarget())
         let found = try recovery.open(member: 1, into: &target).found

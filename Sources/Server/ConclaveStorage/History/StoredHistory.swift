@@ -2,11 +2,11 @@ import ConclaveCore
 import ConclaveWire
 
 /// The metadata that a data directory holds about its transaction history.
-package struct StoredLineage: Sendable {
+package struct StoredHistory: Sendable {
     package var record: HistoryRecord?
     /// The highest zxid that is known to be committed; see ``CommittedMark``.
     package var committed = Zxid.zero
-    /// The random seed for new history ids.
+    /// The random seed for new cluster ids.
     package var seed: UInt64 = 0
     /// Whether a digest in the logs differed from the tree's digest during replay.
     package var hadWrongDigest = false

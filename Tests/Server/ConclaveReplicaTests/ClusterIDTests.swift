@@ -8,10 +8,10 @@ import ConclaveWire
 import Testing
 
 /// Servers whose disks hold another history than their ensemble's, or another part of it.
-struct LineageTests {
+struct ClusterIDTests {
     private static let record = SimulatedDisk.folder + FileName.history
 
-    private func ids(_ ring: ReplicaRing) -> Set<HistoryID?> { Set(ring.nodes.map(\.historyID)) }
+    private func ids(_ ring: ReplicaRing) -> Set<ClusterID?> { Set(ring.nodes.map(\.clusterID)) }
 
     /// Whether a file below a folder holds the name of a node.
     private func keeps(_ disk: SimulatedDisk, _ node: Int, in folder: String) -> Bool {
@@ -36,7 +36,7 @@ struct LineageTests {
     @Test("An ensemble has one id from its first leader on, observers included, and keeps it")
     func oneID() throws {
         var (ring, _, _) = try ReplicaRing.beating(observers: 1)
-        let id = try #require(ring.nodes[0].historyID)
+        let id = try #require(ring.nodes[0].clusterID)
         #expect(ids(ring) == [id])
         try ring.restart { _, _ in }
         try ring.crash(2) { $0 = SimulatedDisk() }
@@ -68,7 +68,7 @@ struct LineageTests {
         var ring = try ReplicaRing.written()
         try ring.restart { _, disk in disk.lose(Self.record) }
         ring.advance(milliseconds: 2_000)
-        let id = try #require(ring.nodes[0].historyID)
+        let id = try #require(ring.nodes[0].clusterID)
         try ring.restart { server, disk in if server != 1 { disk.flipBit(100, in: Self.record) } }
         ring.advance(milliseconds: 2_000)
         #expect(ring.allServe(1...4) && ids(ring) == [id])
@@ -81,7 +81,7 @@ struct LineageTests {
         try ring.write(5...6)
         try ring.crash(1) {
             var volume = Volume(disk: old.afterCleanEnd())
-            try HistoryRecord(.settled(HistoryID(random: 0xAB)), .ensemble).publish(in: "/data/version-2", &volume)
+            try HistoryRecord(.settled(ClusterID(random: 0xAB)), .ensemble).publish(in: "/data/version-2", &volume)
             $0 = volume.disk
             for name in ["acceptedEpoch", "currentEpoch"] {
                 $0.put(Array("10001".utf8), at: SimulatedDisk.folder + name)
@@ -169,7 +169,7 @@ struct LineageTests {
         twin.advance(milliseconds: 1_000)
         try twin.write(names)
         var ring = try ReplicaRing.written()
-        try #require(ring.nodes[0].historyID == twin.nodes[0].historyID)
+        try #require(ring.nodes[0].clusterID == twin.nodes[0].clusterID)
         try ring.crash(1) {
             $0 = twin.disk(1).afterCleanEnd()
             $0.lose(SimulatedDisk.folder + FileName.committed)
@@ -205,10 +205,10 @@ struct LineageTests {
     @Test("A member's files that were copied over those of a standalone server do not take its id")
     func staleRecord() throws {
         var ring = try ReplicaRing.written()
-        let id = try #require(ring.nodes[0].historyID)
+        let id = try #require(ring.nodes[0].clusterID)
         try ring.crash(1) {
             var volume = Volume(disk: $0)
-            try HistoryRecord(.settled(HistoryID(random: 0xAB)), .alone).publish(in: "/data/version-2", &volume)
+            try HistoryRecord(.settled(ClusterID(random: 0xAB)), .alone).publish(in: "/data/version-2", &volume)
             $0 = volume.disk
         }
         ring.advance(milliseconds: 2_000)

@@ -37,9 +37,9 @@ package struct HistoryRecord: Equatable, Sendable {
     package var met: [ServerID]?
     package var trail = EpochHistory()
     /// The ids of the earlier histories that this history replaces; see ``HistorySummary/ancestors``.
-    package var ancestors: [HistoryID] = []
+    package var ancestors: [ClusterID] = []
     /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
-    package var successor: HistoryID?
+    package var successor: ClusterID?
 
     package init(_ claim: HistoryClaim, _ deployment: Deployment, epoch: Int64 = 0, met: [ServerID]? = []) {
         self.claim = claim
@@ -57,7 +57,7 @@ package struct HistoryRecord: Equatable, Sendable {
         return deployment == .alone ? nil : found
     }
 
-    /// Returns `nil` if the file is missing or corrupt. The server then learns the history id again from a leader.
+    /// Returns `nil` if the file is missing or corrupt. The server then learns the cluster id again from a leader.
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> HistoryRecord? {
         guard var reader = try volume.readSealed(PathText.join(folder, FileName.history), magic: magic) else {
             return nil
@@ -69,7 +69,7 @@ package struct HistoryRecord: Equatable, Sendable {
             var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistorySummary.readServers(&reader))
             record.trail = try EpochHistory(from: &reader)
             guard reader.remaining > 0 else { return record }
-            record.successor = HistoryID(rawValue: try reader.readInt64())
+            record.successor = ClusterID(rawValue: try reader.readInt64())
             record.ancestors = try HistorySummary.readAncestors(&reader)
             return record
         } catch {

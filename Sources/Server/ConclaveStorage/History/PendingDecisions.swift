@@ -81,7 +81,7 @@ package struct PendingDecisions<D: Disk> {
         let epoch = Int64(String(decoding: epochText, as: UTF8.self).filter { !$0.isWhitespace }) ?? 0
         guard let parent = try history()?.asFound(inEpoch: epoch), parent.deployment == .ensemble else { return [] }
         var random = SeededRandom(seed: seed)
-        let id = HistoryID(random: random.next())
+        let id = ClusterID(random: random.next())
         var record = HistoryRecord(.settled(id), .alone, epoch: epoch)
         record.ancestors = (parent.ancestors + [parent.claim.id].compactMap(\.self))
             .suffix(HistorySummary.ancestorLimit)

@@ -24,7 +24,7 @@ final class FakeServer: Sendable {
     static let password = [UInt8](1...16)
 
     init() throws {
-        let listener = try OwnedSocket(Socket.listen(on: .loopback(port: 0)))
+        let listener = try OwnedSocket(UnsharedPort.take { try Socket.listen(on: .loopback(port: $0)) })
         // Handed on to what is accepted, so that tests fill it soon.
         try listener.socket.setOption(SOL_SOCKET, SO_RCVBUF, 65_536, "SO_RCVBUF")
         self.listener = listener

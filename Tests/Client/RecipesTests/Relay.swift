@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestLanes
 
 /// Stands between clients and a server and fails on demand: drops connections, or swallows the next answer and then
 /// drops.
@@ -27,18 +28,20 @@ final class Relay: Sendable {
     init(to server: Int, refuser: Refuser? = nil) throws {
         self.server = server
         self.refuser = refuser
-        listener = socket(AF_INET, Self.stream, 0)
-        var address = Self.loopback(port: 0)
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let listener = listener
-        let status = withUnsafeMutablePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address -> Int32 in
-                guard bind(listener, address, length) == 0, listen(listener, 64) == 0 else { return -1 }
-                return getsockname(listener, address, &length)
+        (listener, port) = try UnsharedPort.take { port in
+            let listener = socket(AF_INET, Self.stream, 0)
+            var address = Self.loopback(port: Int(port))
+            let isListening = withUnsafeMutablePointer(to: &address) { pointer in
+                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                    bind(listener, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 && listen(listener, 64) == 0
+                }
             }
+            guard isListening else {
+                close(listener)
+                throw POSIXError(.EADDRNOTAVAIL)
+            }
+            return (listener, Int(port))
         }
-        guard status == 0 else { throw POSIXError(.EADDRNOTAVAIL) }
-        port = Int(UInt16(bigEndian: address.sin_port))
         Thread.detachNewThread { [self] in acceptAll() }
     }
 

@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 import Foundation
+import TestLanes
 import WireFixtures
 
 /// A server that opens sessions and answers nothing on a connection before so many requests have come; then it answers all of
@@ -13,7 +14,7 @@ final class FakeServer: @unchecked Sendable {
     private let holdsBack: Int
 
     init(holdingBack count: Int) throws {
-        listener = try Socket.listen(on: .loopback(port: 0))
+        listener = try UnsharedPort.take { try Socket.listen(on: .loopback(port: $0)) }
         guard let address = listener.localAddress else { throw SystemError("getsockname") }
         self.address = address
         holdsBack = count

@@ -1,0 +1,27 @@
+import Synchronization
+
+/// Hands out ports for servers that judge or count every connection.
+///
+/// A port that the system chooses may have belonged to a server that another test has stopped, whose client still tries
+/// to reconnect. These ports lie below the range from which Linux and macOS choose, and each is handed out only once.
+package enum UnsharedPort {
+    private static let range = UInt16(20_000)..<32_000
+    /// Other test processes begin at other places.
+    private static let next = Mutex(Int.random(in: 0..<range.count))
+
+    /// Calls `listen` with one new port after another, until it succeeds. Another program may be using some of them.
+    package static func take<Listener>(_ listen: (UInt16) throws -> Listener) throws -> Listener {
+        for _ in 0..<100 {
+            // Only the last error is reported.
+            if let listener = try? listen(nextPort()) { return listener }
+        }
+        return try listen(nextPort())
+    }
+
+    private static func nextPort() -> UInt16 {
+        next.withLock {
+            $0 = ($0 + 1) % range.count
+            return range.lowerBound + UInt16($0)
+        }
+    }
+}

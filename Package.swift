@@ -74,6 +74,13 @@ let package = Package(
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "RecipeLayouts",
             ], path: "Sources/Server/ConclaveBackup",
             swiftSettings: pure),
+        .target(
+            name: "ConclaveStartup",
+            dependencies: [
+                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
+                "ConclaveReplica", "ConclaveBackup",
+            ], path: "Sources/Server/ConclaveStartup",
+            swiftSettings: pure),
 
         // The I/O ring: threads, sockets, files, clocks.
         .target(name: "ConclaveLibC", path: "Sources/Platform/ConclaveLibC", swiftSettings: strict),
@@ -117,7 +124,7 @@ let package = Package(
             dependencies: [
                 "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
                 "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
-                "ConclaveKerberos",
+                "ConclaveKerberos", "ConclaveStartup",
             ], path: "Sources/Server/ConclaveServer",
             swiftSettings: strict),
 
@@ -147,7 +154,8 @@ let package = Package(
         .target(
             name: "ConclaveCommandKit",
             dependencies: [
-                "ConclaveLibC", "ConclaveArguments", "ConclaveBackup", "ConclaveReplica", "ConclaveAdmin",
+                "ConclaveLibC", "ConclaveArguments", "ConclaveBackup", "ConclaveStartup", "ConclaveReplica",
+                "ConclaveAdmin",
                 "RecipeLayouts",
                 "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport", "ConclaveMirror",
@@ -251,7 +259,7 @@ let package = Package(
         .testTarget(
             name: "ConclaveReplicaTests",
             dependencies: [
-                "ConclaveBackup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
+                "ConclaveBackup", "ConclaveStartup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveIdentity", "ConclaveSimulator", "TestLanes",
             ], path: "Tests/Server/ConclaveReplicaTests",
             swiftSettings: strict),
@@ -324,7 +332,8 @@ let package = Package(
             name: "ClusterSimulation",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
-                "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator", "ConclaveIdentity",
+                "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator", "ConclaveIdentity", "ConclaveBackup",
+                "ConclaveStartup",
             ],
             path: "Tests/Simulation/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
             swiftSettings: pure),

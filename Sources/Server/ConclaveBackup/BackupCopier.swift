@@ -106,12 +106,13 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    /// Throws if the server's history is neither the backup's nor a restore of it. Across a gap, only the cluster ids
+    /// Throws if the server's history is neither the backup's nor restored or recovered from it. Across a gap, only the cluster ids
     /// can show this.
     private func refuseOtherHistory(behind end: Zxid) throws(StorageError) {
-        guard let history, let theirs = source.history, history != theirs,
-            !RestoreOptions.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
+        guard let history, let theirs = source.history, history != theirs, source.record?.fork?.parent != history
         else { return }
+        let mayBeRestored = RestoreOptions.liesBetween(end, and: source.snapshots.last?.zxid ?? .zero)
+        guard !mayBeRestored || source.record?.isBegunByServer == true else { return }
         throw differentHistoryError("its history is \(theirs), but the backup's history is \(history)")
     }
 

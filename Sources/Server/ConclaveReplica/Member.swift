@@ -227,7 +227,7 @@ struct Member: Sendable {
 
     /// Changes the history record and queues its write, which completes before any storage step that is queued later.
     mutating func updateHistory(_ change: (inout HistoryTracker) -> Void = { _ in }) {
-        guard let greeting = elector.greeting, !storage.isStopping else { return }
+        guard let greeting = elector.greeting, !storage.isStopping, history.joining == nil else { return }
         history.greeted(with: greeting)
         change(&history)
         for voter in membership.otherVoters { history.learnAncestors(from: elector.greeting(of: voter)) }
@@ -289,9 +289,62 @@ struct Member: Sendable {
         if let event = history.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
             actions.append(.log(event))
         }
-        guard let own = history.claim.settledID, greeting?.ancestors.contains(own) == true else { return false }
-        updateHistory { $0.supersede(by: rival) }
+        guard let own = history.claim.settledID, let greeting, greeting.ancestors.contains(own), !history.isSuperseded
+        else { return false }
+        updateHistory { $0.supersede(by: rival, epoch: greeting.knownEpoch) }
+        setSoundness(soundness)
         return true
+    }
+
+    /// This server's greeting with its last write.
+    private var summary: HistorySummary {
+        var summary = history.greeting
+        summary.lastWrite = soundness.isDamaged ? history.lastKnownWrite : log.lastWrite
+        return summary
+    }
+
+    var advice: RecoveryAdvice {
+        let peers = membership.otherVoters.compactMap { server in
+            elector.connectedGreeting(of: server).map {
+                RecoveryAdvice.Peer(server: server, greeting: $0.greeting, hasLeader: $0.hasLeader)
+            }
+        }
+        return RecoveryAdvice(own: summary, peers: peers, stored: history.stored)
+    }
+
+    /// Whether this server has no transaction, and is not known to have lost any in the history whose id it has.
+    var isEmpty: Bool { log.lastLogged <= .zero && log.currentEpoch == 0 && !soundness.isDamaged }
+
+    /// Whether this server loses nothing by joining the history of `other`, which `conclave data recover` has begun.
+    func mayJoin(_ other: HistorySummary) -> Bool {
+        let succession = Succession(
+            own: summary, isEmpty: isEmpty || summary.id == nil && isHealing && soundness.isDamaged,
+            servesHolders: server.role.hasQuorum && server.tree.ephemeralCount > 0)
+        return succession.joins(other) { soundness == .whole && server.tree.isUnused }
+    }
+
+    // MARK: First epochs
+
+    /// The highest epochs that the other voters have reported.
+    private var heardEpochs: [Int64] { membership.otherVoters.compactMap { elector.greeting(of: $0)?.knownEpoch } }
+
+    /// The epoch above which this server, having been elected, chooses its own.
+    var epochToExceed: Int64 {
+        guard isEmpty else { return log.acceptedEpoch }
+        return max(log.acceptedEpoch, history.floor.ofNewHistory(heard: heardEpochs, at: moment.wall) - 1)
+    }
+
+    /// Skips epochs if the elected leader needs this server's vote, and a decision may have dropped writes. A leader
+    /// that has a quorum of other servers has every acknowledged write.
+    mutating func skipEpochsIfNeeded() {
+        guard history.floor.mustSkip, let leaderEpoch = elector.machine.epochOfSupportedLeader else { return }
+        // This server's own epoch needs no further margin. A restore has already added one to it.
+        let heard = (heardEpochs + [leaderEpoch]).filter { $0 != log.currentEpoch }
+        guard let first = history.floor.takeSkip(heard: heard, at: moment.wall), first - 1 > log.acceptedEpoch else {
+            return
+        }
+        storage.add(.saveAcceptedEpoch(first - 1))
+        actions.log(.info, "this server skips to epoch \(first), so that no fencing token is issued again")
     }
 
     // MARK: The state of the data on disk
@@ -301,19 +354,25 @@ struct Member: Sendable {
 
     /// Initialises the cluster id and the election from what recovery found on disk.
     mutating func assess(_ data: MemberData) {
-        history = HistoryTracker(data, last: log.lastLogged, others: membership.otherVoters)
+        history = HistoryTracker(data, last: log.lastLogged, others: membership.otherVoters, now: now)
         elector.greeting = history.greeting
         log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
         if data.history.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
+        let emptyStart =
+            " If no server has any, restore a backup (docs/Recovery.md). To begin with an empty tree instead, stop this "
+            + "server, run this command and start it: " + data.history.command(.acceptLoss)
         if data.needsHistory {
             elector.awaitHistory()
+            actions.log(
+                .warning, "this server has given up its copy, and waits for a voter that has data." + emptyStart)
+        } else if data.soundness == .empty, data.history.mark.hasJoined {
+            elector.beginOnlyWithAllVoters()
             let text =
-                "this server has given up its copy, and waits for a voter that has data. If no server has any, "
-                + "stop this one. If it is embedded in a service, follow docs/Embedding.md#recover-from-lost-volumes; "
-                + "otherwise run: "
-            actions.log(.warning, text + data.acceptLossCommand)
+                "this server has been a member, but its data is gone; check that its volumes are mounted. It begins no "
+                + "history until every voter has answered, because one of them may have the data."
+            actions.log(.warning, text + emptyStart)
         }
     }
 
@@ -327,6 +386,7 @@ struct Member: Sendable {
     /// Records whether the data on disk are intact, which decides whether this server may vote.
     mutating func setSoundness(_ soundness: DataIntegrity) {
         self.soundness = soundness
+        guard !history.isSuperseded else { return elector.memory = .superseded }
         elector.memory =
             switch soundness {
             case .whole: log.lastLogged == .zero && log.currentEpoch == 0 ? .new : .whole
@@ -336,4 +396,9 @@ struct Member: Sendable {
             case .fetching, .damaged: .lost(hadHistory: true)
             }
     }
+}
+
+extension HistorySummary {
+    /// The highest epoch in which the sender knows that tokens were issued.
+    fileprivate var knownEpoch: Int64 { max(highestEpoch, Int64(max(lastWrite?.zxid ?? .zero, .zero).epoch)) }
 }

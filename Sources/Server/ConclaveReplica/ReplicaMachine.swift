@@ -188,7 +188,7 @@ package struct ReplicaMachine: Sendable {
         case .leading(let box): return min(deadline, box.value.nextDeadline(member))
         case .learning(let box): return min(deadline, box.value.nextDeadline(member))
         case .looking(let readOnlyAt):
-            if member.isHealing { deadline = min(deadline, healing.nextDeadline) }
+            if member.isHealing, !member.history.isSuperseded { deadline = min(deadline, healing.nextDeadline) }
             if member.candidacy.isElected { deadline = min(deadline, member.healthDeadline) }
             return min(deadline, readOnlyAt ?? .distantFuture, member.history.alarm.nextAlert)
         case .standalone, .settling, .stopped: return deadline
@@ -256,7 +256,14 @@ package struct ReplicaMachine: Sendable {
         let now = member.now
         switch action {
         case .link(let action): member.actions.append(.link(action))
-        case .decided(let leader, let state): member.candidacy.elected(leader, state, now: now)
+        case .decided where member.history.joining != nil, .foundHistory where member.history.joining != nil,
+            .otherHistory where member.history.joining != nil:
+            break
+        case .decided(let leader, let state):
+            member.candidacy.elected(leader, state, now: now)
+            member.skipEpochsIfNeeded()
+        case .recoveredHistory(let server):
+            if let other = member.elector.greeting(of: server), member.mayJoin(other) { join(other, of: server) }
         case .pulse(let server): role.asLearner { $0.pulsed(server, member) }
         case .adopt(let configuration):
             member.adopt(configuration)
@@ -267,6 +274,12 @@ package struct ReplicaMachine: Sendable {
         case .heardAllVoters: healing.healed("has heard the last zxid of all other voters", &member)
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
+            // An empty server has taken the id of a recovered history that never got a quorum.
+            if member.isEmpty, let (other, hasLeader) = member.elector.connectedGreeting(of: server), hasLeader,
+                member.history.greeting.fork != nil
+            {
+                return join(other, of: server)
+            }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
             leave("stopped serving: the history of server \(server) has replaced the history of this server")
         case .repair(let message, let server): healing.received(message, from: server, &member)
@@ -276,6 +289,19 @@ package struct ReplicaMachine: Sendable {
         case .leaderLooking(let isLate): role.asLearner { $0.machine.leaderIsLooking(isLate: isLate) }
         case .log(let event): member.actions.append(.log(event))
         }
+    }
+
+    /// Has storage set this server's files aside, so that it can fetch the history of `server`.
+    private mutating func join(_ other: HistorySummary, of server: ServerID) {
+        // An empty server finishes its attempt to follow first, so that two recovered members do not take turns.
+        let isBusy = member.isEmpty && (role.phase == .learning && !member.server.role.hasQuorum)
+        guard member.history.joining == nil, !member.storage.isStopping, !isBusy, let id = other.id else { return }
+        member.history.beginJoining(other)
+        member.elector.stopVoting()
+        member.actions.log(
+            .warning, "this server joins history \(id) of server \(server), and loses no write by that", .healing)
+        endRole(for: .settling)
+        member.storage.add(.leaveHistory)
     }
 
     private mutating func accepted(_ link: LinkID, _ port: PeerPort) {
@@ -347,6 +373,7 @@ package struct ReplicaMachine: Sendable {
             role.asLearner { $0.machine.savedAcceptedEpoch(now: now) }
         case .currentEpochSaved(let epoch):
             member.log.savedCurrentEpoch(epoch)
+            member.history.floor.adopted(epoch)
             healing.savedEpoch(&member)
             if member.isHealing {
                 healing.healed("has recovered its data", &member)
@@ -377,6 +404,7 @@ package struct ReplicaMachine: Sendable {
             if !names.isEmpty { member.actions.log(.info, "purged \(names.count) old files") }
         case .beganHealing(let aside): healing.beganHealing(aside: aside, &member)
         case .filledHoles(let data, let tree): healing.filledHoles(data, tree, &member)
+        case .leftHistory(let tree, let keptIn): healing.leftHistory(tree, keptIn: keptIn, &member)
         case .foundEntries(let entries): healing.found(entries, &member)
         case .historySaved: break
         }
@@ -476,7 +504,6 @@ package struct ReplicaMachine: Sendable {
     private mutating func startElection() {
         let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
         role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
-        guard !member.history.isSuperseded else { return member.elector.stopVoting() }
         let (lostLeader, standsAside) = member.candidacy.enterElection(isDiskSlow: member.isTooSlowToLead, now: now)
         member.elector.report(member.delays, lastWrite: member.log.lastWrite)
         member.elector.start(
@@ -497,7 +524,8 @@ package struct ReplicaMachine: Sendable {
             member.candidacy.ended(now: now)
         }
         if healing.tick(&member) { return role = .settling }
-        if let alert = member.history.alert(own: member.log.lastWrite, now: now) { member.actions.append(.log(alert)) }
+        guard now >= member.history.alarm.nextAlert, case let advice = member.advice else { return }
+        if let alert = member.history.alert(advice, now: now) { member.actions.append(.log(alert)) }
     }
 
     /// Leaves read-only mode and disconnects its clients, so that they reconnect to a server that can serve them.

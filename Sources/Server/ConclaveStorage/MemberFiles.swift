@@ -91,6 +91,10 @@ package struct MemberFiles<D: Disk> {
         try writeEpoch(epoch, FileName.currentEpoch, &volume)
         try record(syncs: false, &volume) { $0.current = epoch...epoch }
         try takeOwnership(&volume)
+        let mark = try EpochMark.read(in: directory, &volume)
+        if case let next = mark.reaching(epoch, asMember: true), next != mark {
+            try next.publish(in: directory, &volume)
+        }
         guard isHealing else { return }
         // The data has been restored, so remove any pending `accept-loss`. It must not apply to a later loss.
         try Decision.acceptLoss.remove(from: directory, &volume)
@@ -99,6 +103,14 @@ package struct MemberFiles<D: Disk> {
 
     func readEpoch(_ name: String, _ volume: inout Volume<D>) throws(StorageError) -> Int64? {
         try Self.readNumber(directory.snapshotPath(name), .epochs, &volume)
+    }
+
+    /// Returns 0 if the file is missing or holds no number.
+    func readIntactEpoch(_ name: String, _ volume: inout Volume<D>) throws(StorageError) -> Int64 {
+        do throws(StorageError) { return min(try readEpoch(name, &volume) ?? 0, Int64(Int32.max)) } catch {
+            guard error.isDamage else { throw error }
+            return 0
+        }
     }
 
     mutating func writeEpoch(_ epoch: Int64, _ name: String, _ volume: inout Volume<D>) throws(StorageError) {
@@ -129,6 +141,7 @@ package struct MemberFiles<D: Disk> {
                 .corrupt, file: directory.logs, "these are the files of server \(owner), and this is server \(server)")
         }
         guard let member else { return }
+        try LogPairing.check(directory, &volume)
         if try !volume.exists(directory.confirmedPath), try directory.logFiles(&volume).isEmpty {
             throw StorageError(.missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them")
         }

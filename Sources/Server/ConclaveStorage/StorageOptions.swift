@@ -30,5 +30,8 @@ package struct StorageOptions: Sendable {
     /// The longest transaction, path or value that is written or read back, in bytes.
     package var maximumEntryBytes = Limits.entry.value
 
+    /// The absolute path of `dataLogDir`, which the data directory records; `nil` if the given path is absolute.
+    package var absoluteLogDirectory: String?
+
     package init() {}
 }

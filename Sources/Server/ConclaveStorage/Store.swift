@@ -255,17 +255,18 @@ package struct Store<D: Disk> {
         return try reopen { recovery throws(StorageError) in try recovery.open(into: &target) }
     }
 
-    /// Moves the history aside, deletes the metadata files and closes the store.
+    /// Sets a member's history aside and continues as an empty store, so that the member can join another history.
     ///
-    /// - Returns: the recovery that opens the directory, which is now empty.
-    package mutating func giveUpHistory() throws(StorageError) -> Recovery<D> {
-        try begin(in: .open)
-        do throws(StorageError) {
-            try keepEverything()
-            closeFiles()
-            try replaced.removeMetadata(&parts.volume)
-            return Recovery(parts)
-        } catch { throw latch.record(error) }
+    /// - Returns: the folders that keep the old files, or `nil` if there was nothing to keep.
+    package mutating func leaveHistory(member server: Int64, into target: inout some RecoveryTarget)
+        throws(StorageError) -> String?
+    {
+        let hasFiles =
+            state != .open || lastZxid > .zero || parts.member.isHealing || parts.member.recordedAcceptedEpoch != 0
+        try close()
+        return try reopen { recovery throws(StorageError) in
+            try recovery.openWithoutHistory(member: server, hasFiles: hasFiles, into: &target)
+        }
     }
 
     // MARK: Healing

@@ -16,7 +16,8 @@ extension SourceTree {
 
     static let pureModules = [
         "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveStorage", "ConclaveSession",
-        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup", "ConclaveArguments",
+        "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup", "ConclaveStartup",
+        "ConclaveArguments",
     ]
 }
 

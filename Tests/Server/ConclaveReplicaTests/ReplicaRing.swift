@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveSimulator
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
@@ -103,11 +104,13 @@ struct ReplicaRing {
     ) throws -> (ReplicaMachine, StoragePerformer<SimulatedDisk>) {
         var storage = storage
         storage.preallocateBytes = 4_096
-        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: disk)
-        _ = try decisions.carryOut(hasOtherVoters: configuration.voters.count > 1, seed: storage.seed)
-        var recovery = Recovery(disk: decisions.disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
-        var loader = TreeLoader(options: TreeOptions(), keepingRecent: 100)
-        let (store, found) = try recovery.open(member: options.myID.rawValue, into: &loader)
+        var plan = StartPlan(member: .init(options.myID, of: configuration), at: moment.wall)
+        plan.createsDatabase = storage.autoCreate
+        var opener = DataOpener(
+            plan, StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage),
+            loader: TreeLoader(options: TreeOptions(), keepingRecent: 100), seed: storage.seed)
+        let opened = try opener.open()
+        let (store, found, loader) = (opened.store, opened.found, opened.loader)
         let (recovered, epochs) = (found.recovered, found.epochs)
         let server = ServerMachine(options: serverOptions, tree: loader.tree, commandWords: [], at: moment)
         var node = ReplicaMachine(

@@ -77,7 +77,7 @@ import Testing
         meet([1, 2])
         ring.cut(1)
         meet([2, 3])
-        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: ring.disk(3))
+        var decisions = PendingDecisions(dataDirectory: "/data", disk: ring.disk(3))
         #expect(try decisions.history()?.successor != nil)
     }
 

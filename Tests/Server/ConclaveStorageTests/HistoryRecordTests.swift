@@ -76,7 +76,7 @@ import Testing
         try store.setCurrentEpoch(1)
         (recovery, target) = (History.recovery(store.disk.afterCleanEnd()), ModelTarget())
         let found = try recovery.open(member: 1, into: &target).found
-        #expect(((try? recovery.checkMayVoteAlone(with: found)) == nil) == hasMet)
+        #expect(found.hasOtherVoters == hasMet)
     }
 
     @Test("A cut that finds no room leaves nothing behind, and everything as it was")
@@ -159,9 +159,10 @@ import Testing
         arguments: [History.folder, "/logs"])
     func interruptedGiveUp(logs: String) throws {
         func carryOut(on disk: SimulatedDisk) throws -> SimulatedDisk {
-            var decisions = PendingDecisions(dataDirectory: History.folder, logDirectory: logs, disk: disk)
-            _ = try decisions.carryOut(hasOtherVoters: false, seed: 1)
-            return decisions.disk
+            var files = StoppedDirectory(disk: disk, dataDirectory: History.folder, logDirectory: logs)
+            _ = try files.prepare()
+            if try !files.pendingDecisions().isEmpty { try files.setAside(awaitsHistory: false) { _ in } }
+            return files.disk
         }
         var disk = SimulatedDisk()
         for number in 1...2 {

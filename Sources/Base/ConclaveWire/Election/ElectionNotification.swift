@@ -22,7 +22,7 @@ package struct ElectionNotification: Equatable, Sendable {
     package var version: Int32 = ElectionNotification.currentVersion
     /// The text of the sender's configuration; empty if the message carried none.
     package var configuration: [UInt8]
-    /// Conclave's extension that describes the sender's history. It is `nil` from servers that do not support history
+    /// Conclave's extension that describes the sender's history. It is `nil` from servers that do not support cluster
     /// ids.
     package var greeting: HistorySummary?
 

@@ -7,9 +7,10 @@ import ConclaveCore
 /// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid
 /// | int count, -1 for unknown | long server …
 /// | long last zxid | long its time, 0 if unknown | int count | long ancestor …
+/// | int highest epoch | boolean hasFork | fork
 /// ```
 ///
-/// The last line is optional, and releases that do not know it ignore it.
+/// The last two lines are optional, and releases that do not know them ignore them.
 package struct HistorySummary: Equatable, Sendable {
     /// The last epoch and zxid of a history. Values are ordered as in an election, so the more up-to-date history is
     /// greater.
@@ -33,6 +34,24 @@ package struct HistorySummary: Equatable, Sendable {
         package let time: WallTime?
 
         package init(_ zxid: Zxid, at time: WallTime?) { (self.zxid, self.time) = (zxid, time) }
+
+        init(from reader: inout ByteReader) throws(DecodingError) {
+            let (zxid, time) = (try reader.readInt64(), try reader.readInt64())
+            self.init(Zxid(rawValue: zxid), at: time == 0 ? nil : WallTime(milliseconds: time))
+        }
+
+        func encode(into writer: inout ByteWriter) {
+            writer.writeInt64(zxid.rawValue)
+            writer.writeInt64(time?.milliseconds ?? 0)
+        }
+
+        /// Whether this write follows `other` in a history with the same cluster id. The time counts too,
+        /// because a majority that starts from old disks uses epoch numbers again.
+        package func isLater(than other: LastWrite) -> Bool {
+            guard zxid <= other.zxid else { return true }
+            guard let time, let otherTime = other.time else { return false }
+            return time.milliseconds > otherTime.milliseconds
+        }
 
         package var description: String {
             // The time comes from another server, so it may be any number.
@@ -62,6 +81,10 @@ package struct HistorySummary: Equatable, Sendable {
     package var lastWrite: LastWrite?
     /// The ids of earlier histories that an operator has replaced with this history, oldest first.
     package var ancestors: [ClusterID] = []
+    /// The highest epoch in which the sender knows that fencing tokens were issued, even if it has lost that data.
+    package var highestEpoch: Int64 = 0
+    /// Where this history began, if `conclave data recover` has begun it.
+    package var fork: HistoryFork?
 
     package init(id: ClusterID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
         self.id = id
@@ -82,11 +105,14 @@ package struct HistorySummary: Equatable, Sendable {
         met = try Self.readServers(&reader)
         var rest = reader
         // The remaining fields are optional, so failing to parse them must not invalidate the fields above.
-        guard let zxid = try? rest.readInt64(), let time = try? rest.readInt64(),
-            let ancestors = try? Self.readAncestors(&rest)
-        else { return }
-        lastWrite = LastWrite(Zxid(rawValue: zxid), at: time == 0 ? nil : WallTime(milliseconds: time))
-        (self.ancestors, reader) = (ancestors, rest)
+        do throws(DecodingError) {
+            (lastWrite, ancestors) = (try LastWrite(from: &rest), try Self.readAncestors(&rest))
+            reader = rest
+            (highestEpoch, fork) = (Int64(max(0, try rest.readInt32())), try HistoryFork.read(&rest))
+            reader = rest
+        } catch {
+            return
+        }
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -96,9 +122,11 @@ package struct HistorySummary: Equatable, Sendable {
         writer.writeInt64(end?.zxid.rawValue ?? -1)
         Self.write(met, into: &writer)
         guard let lastWrite else { return }
-        writer.writeInt64(lastWrite.zxid.rawValue)
-        writer.writeInt64(lastWrite.time?.milliseconds ?? 0)
+        lastWrite.encode(into: &writer)
         Self.write(ancestors: ancestors, into: &writer)
+        guard highestEpoch > 0 || fork != nil else { return }
+        writer.writeInt32(Int32(clamping: highestEpoch))
+        HistoryFork.write(fork, into: &writer)
     }
 
     package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [ClusterID] {

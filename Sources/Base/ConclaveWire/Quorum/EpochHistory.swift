@@ -26,6 +26,9 @@ package struct EpochHistory: Equatable, Sendable {
 
     package init() {}
 
+    /// Whether the record reaches back to the history's first epoch, and that epoch began without any data.
+    package var beginsEmpty: Bool { entries.first?.before == .zero }
+
     package mutating func begin(_ epoch: Int64, tag: Int64, behind last: Zxid) {
         let entry = Entry(epoch: epoch, tag: tag, before: lastTransaction(through: max(last, .zero)))
         entries = entries.filter { $0.epoch < epoch }.suffix(Self.limit - 1) + [entry]

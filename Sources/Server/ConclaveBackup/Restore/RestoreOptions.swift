@@ -11,8 +11,9 @@ package struct RestoreOptions: Sendable {
         case time(Int64)
     }
 
-    /// How far a restore advances the epoch. It allows for this many elections that the backup has not seen.
-    package static let epochMargin: Int64 = 10_000
+    /// How far a restore advances the epoch. It allows for this many elections that the backup has not seen. The restore
+    /// itself reads no clock, so that it has the same result on every machine. The first start adds a ``FirstEpoch``.
+    package static let epochMargin = 10 * FirstEpoch.margin
     /// The factor by which the margin for id counters exceeds `margin`. Ids are reserved in blocks, much faster than
     /// nodes are created, and have 63 bits.
     package static let blockFactor: Int64 = 1_000
@@ -29,8 +30,8 @@ package struct RestoreOptions: Sendable {
     /// The subtrees whose counter nodes issue unique ids and must therefore be advanced.
     package var idPaths: [NodePath] = []
 
-    /// Returns whether a restore happened between two transactions. Only a restore makes the epoch jump by
-    /// `epochMargin`.
+    /// Returns whether a restore may have happened between two transactions. A restore makes the epoch jump by at least
+    /// `epochMargin`, and only a ``FirstEpoch`` can do so too.
     package static func liesBetween(_ earlier: Zxid, and later: Zxid) -> Bool {
         Int64(later.epoch) - Int64(earlier.epoch) >= epochMargin
     }

@@ -9,13 +9,29 @@ import RecipeLayouts
 ///
 /// Node versions get no safety margin, because recipes give them a meaning: queues count deliveries with them, and
 /// two-phase commits count their steps.
-struct RestoreRewriter {
+package struct RestoreRewriter {
     private var tree: DataTree
     private var report: RestoreReport
 
     init(_ tree: DataTree, _ report: RestoreReport) {
         self.tree = tree
         self.report = report
+    }
+
+    /// Rewrites a member's own tree for `conclave data recover`. The numbers that were issued after it are unknown, so
+    /// only the margin covers them.
+    package static func rewrite(_ tree: DataTree, inEpoch epoch: Int64, _ terms: DecisionTerms, at time: WallTime)
+        -> (TreeSnapshot, RestoreReport)
+    {
+        var report = RestoreReport()
+        (report.moment, report.timeMilliseconds) = (tree.lastProcessed, time.milliseconds)
+        (report.zxid, report.record.margin) = (Zxid(epoch: UInt32(clamping: epoch), counter: 1), terms.margin)
+        var numbers = HighWaterMarks(at: tree)
+        numbers.noteEnd(tree)
+        var rewriter = RestoreRewriter(tree, report)
+        rewriter.endSessions()
+        rewriter.advanceNumbers(numbers, idPaths: terms.idPaths)
+        return rewriter.finish()
     }
 
     /// Closes all sessions, because a revived session would hold locks that other clients have acquired since.

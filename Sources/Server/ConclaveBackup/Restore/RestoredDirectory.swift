@@ -12,10 +12,14 @@ package struct RestoredDirectory: Sendable {
     package let path: String
     /// The id to write to `myid`, or `nil` for a standalone server.
     package let serverID: Int64?
+    /// The other servers for which the restore is made. A server that has any refuses to start without them.
+    private let others: [ServerID]
 
-    package init(_ path: String, serverID: Int64?) {
+    /// - Parameter voters: the ids of all servers that are restored together.
+    package init(_ path: String, serverID: Int64?, voters: [Int64] = []) {
         self.path = path
         self.serverID = serverID
+        others = voters.filter { $0 != serverID }.sorted().map(ServerID.init(rawValue:))
     }
 
     private var folder: String { PathText.join(path, FileName.versionDirectory) }
@@ -23,7 +27,7 @@ package struct RestoredDirectory: Sendable {
     /// The prefix of files that are staged inside `version-2`.
     private static let mark = "restoring."
 
-    /// - Throws: `.layout` if the directory already holds data or belongs to another server.
+    /// - Throws: `.layout` if the directory already holds data, has a pending decision, or belongs to another server.
     package func checkIsFree(on disk: some Disk) throws(StorageError) {
         var volume = Volume(disk: disk)
         let exists = try volume.exists(folder)
@@ -37,6 +41,12 @@ package struct RestoredDirectory: Sendable {
         {
             throw StorageError(
                 .layout, file: folder, "holds data (\(name)), which a restore never overwrites; move the folder aside")
+        }
+        var decisions = PendingDecisions(dataDirectory: path, disk: disk)
+        if let pending = try decisions.all().first {
+            throw StorageError(
+                .layout, file: path,
+                "the decision \(pending.decision.rawValue) is pending there; withdraw it with 'conclave data cancel'")
         }
         guard let serverID else { return }
         if let found = try MemberFiles.serverID(in: path, on: disk), found != serverID {
@@ -61,8 +71,10 @@ package struct RestoredDirectory: Sendable {
         }
         let zxid = body.digest.zxid
         _ = try volume.write(body, to: PathText.join(place, mark + FileName.snapshot(zxid)))
-        try HistoryRecord(.settled(history), serverID == nil ? .onlyVoter : .ensemble, epoch: Int64(zxid.epoch))
-            .publish(as: mark + FileName.history, in: place, &volume)
+        try HistoryRecord(
+            .settled(history), serverID == nil ? .onlyVoter : .ensemble, epoch: Int64(zxid.epoch), met: others
+        )
+        .publish(as: mark + FileName.history, in: place, &volume)
         guard let serverID else { return }
         for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
             try volume.publish(Array("\(zxid.epoch)".utf8), as: mark + name, in: place)

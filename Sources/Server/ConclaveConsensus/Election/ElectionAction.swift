@@ -26,5 +26,7 @@ package enum ElectionAction: Equatable, Sendable {
     case heardAllVoters
     /// Another server has a different cluster id. Its votes are ignored.
     case otherHistory(ClusterID, of: ServerID)
+    /// A voter has a history that `conclave data recover` has begun, and this server does not have it.
+    case recoveredHistory(of: ServerID)
     case log(ServerEvent)
 }

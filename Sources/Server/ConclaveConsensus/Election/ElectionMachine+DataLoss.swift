@@ -21,6 +21,8 @@ extension ElectionMachine {
         /// - Parameter hadHistory: whether its disk shows that it once had data. Empty servers that learn this do not
         ///   bootstrap a new ensemble.
         case lost(hadHistory: Bool)
+        /// The operator has replaced the server's history with another. The server only exchanges greetings.
+        case superseded
     }
 
     /// The longest resend interval of a server that has lost data. It must poll, because it is not notified when the
@@ -54,6 +56,7 @@ extension ElectionMachine {
         if notification.state != .leading { peerHistories.noteNotLeading(server) }
         guard case .looking(let looking) = phase else { return }
         if case .lost = memory { return }
+        guard memory != .superseded else { return }
         peerHistories.noteEnd(in: notification, from: server)
         considerVoting(now: now)
         guard memory != .borrowed, memory != .whole else { return }
@@ -86,6 +89,13 @@ extension ElectionMachine {
         return true
     }
 
+    /// Whether this server has been recovered from a copy that lacks writes which a reachable voter has. It does not lead
+    /// until the operator has decided between the two copies.
+    var awaitsNewerCopy: Bool {
+        guard let fork = greetings.own?.fork, fork.awaitsQuorum else { return false }
+        return peers.contains { $0.isReachable == true && greetings.last(of: $0.id)?.hasWrites(after: fork) == true }
+    }
+
     /// Whether another voter is part of every quorum, and so has everything that was acknowledged.
     private var hasWitness: Bool {
         guard isVoter(options.myID) else { return false }
@@ -107,6 +117,7 @@ extension ElectionMachine {
     /// Whether the proposed candidate has the history that this server has heard of. If not, a warning may be logged
     /// once.
     mutating func mayElect(_ proposal: Vote) -> Bool {
+        guard !awaitsNewerCopy else { return false }
         if peerHistories.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
         if !isComing, peerHistories.furthest != .empty, !exchange(&peerHistories.hasLoggedWait, with: true) {
@@ -138,7 +149,7 @@ extension ElectionMachine {
     /// `initLimit`, the longest time for which a candidate collects promises.
     mutating func mayFollow(_ leader: ServerID, now: Instant) -> Bool {
         guard hasForgotten else { return true }
-        guard leader != options.myID else { return false }
+        guard leader != options.myID, memory != .superseded else { return false }
         // Wait a tenth longer, to allow for clock drift.
         let end = (firstStart ?? now).advanced(byMilliseconds: options.initMilliseconds)
             .advanced(byMilliseconds: options.initMilliseconds / 10)

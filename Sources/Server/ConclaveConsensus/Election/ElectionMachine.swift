@@ -78,6 +78,8 @@ package struct ElectionMachine: Sendable {
     /// The number of the election, the logical clock.
     package internal(set) var round: Int64 = 0
     var phase = Phase.idle
+    /// The epoch in the vote that won the last election, or `nil` if that vote had a quorum without this server.
+    package private(set) var epochOfSupportedLeader: Int64?
     /// When the last election ended.
     private var settledAt = Instant.start
     /// The servers to notify when the vote changes: non-voters that asked during the election, and servers that were
@@ -170,6 +172,10 @@ package struct ElectionMachine: Sendable {
         if revealsHistory, let index = peers.firstIndex(where: { $0.id == server }) { peers[index].hasSpoken = true }
         let wasOfAnother = greetings.isOfAnotherHistory(server)
         if isListed(server) { greetings.hear(notification, from: server) }
+        if let greeting = notification.greeting, greeting.fork != nil, greeting.id != greetings.own?.id, isVoter(server)
+        {
+            actions.append(.recoveredHistory(of: server))
+        }
         if let id = greetings.rival(in: notification.greeting) {
             return ignoreOtherHistory(server, of: id, notification, isNews: isListed(server) && !wasOfAnother, now: now)
         }
@@ -363,6 +369,8 @@ package struct ElectionMachine: Sendable {
         var voted: [ServerID] = []
         if case .looking(let looking) = phase {
             voted = voters.filter { $0 != options.myID && looking.ballots[$0]?.state == .looking }
+            let isEstablished = isQuorum { looking.settled[$0]?.vote.leader == vote.leader }
+            epochOfSupportedLeader = isEstablished && state != .leading ? nil : vote.peerEpoch
             let duration = now.milliseconds(since: looking.startedAt)
             actions.append(
                 .log(

@@ -22,6 +22,8 @@ package struct Elector: Sendable {
         case heardAllVoters
         /// See ``ElectionAction/otherHistory(_:of:)``.
         case otherHistory(ClusterID, of: ServerID)
+        /// See ``ElectionAction/recoveredHistory(of:)``.
+        case recoveredHistory(of: ServerID)
         case repair(RepairMessage, from: ServerID)
         /// See ``ElectionLinkAction/pulse(from:)``.
         case pulse(from: ServerID)
@@ -62,6 +64,9 @@ package struct Elector: Sendable {
     /// Keeps this server from electing a candidate that has no history.
     package mutating func awaitHistory() { machine.peerHistories.needsHistory = true }
 
+    /// Forgets what other servers have said about the history that this server has left.
+    package mutating func forgetPeerHistories() { machine.peerHistories = PeerHistories() }
+
     /// The description of this server's history, including its id, that is attached to its votes.
     package var greeting: HistorySummary? {
         get { machine.greetings.own }
@@ -70,6 +75,12 @@ package struct Elector: Sendable {
 
     /// Returns the history description from another listed server's latest vote.
     package func greeting(of server: ServerID) -> HistorySummary? { machine.greetings.last(of: server) }
+
+    /// Returns ``greeting(of:)`` for a server that is still connected, and whether that server leads or follows.
+    package func connectedGreeting(of server: ServerID) -> (greeting: HistorySummary, hasLeader: Bool)? {
+        guard links.link(to: server) != nil, let greeting = greeting(of: server) else { return nil }
+        return (greeting, machine.greetings.hasLeader(server))
+    }
 
     /// Updates what this server's votes and pulses say about it.
     package mutating func report(_ delays: PeerHeartbeat.Delays, lastWrite: HistorySummary.LastWrite) {
@@ -216,6 +227,7 @@ package struct Elector: Sendable {
         case .foundHistory: actions.append(.foundHistory)
         case .heardAllVoters: actions.append(.heardAllVoters)
         case .otherHistory(let id, let server): actions.append(.otherHistory(id, of: server))
+        case .recoveredHistory(let server): actions.append(.recoveredHistory(of: server))
         case .lookingSeen(let server): actions.append(.lookingSeen(server))
         case .leaderLooking(let isLate): actions.append(.leaderLooking(isLate: isLate))
         case .log(let event): actions.append(.log(event))

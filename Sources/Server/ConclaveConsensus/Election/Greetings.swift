@@ -26,6 +26,8 @@ struct Greetings: Sendable {
 
     func last(of server: ServerID) -> HistorySummary? { heard.first { $0.server == server }?.greeting }
 
+    func hasLeader(_ server: ServerID) -> Bool { heard.contains { $0.server == server && $0.hasLeader } }
+
     var establishedID: ClusterID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 
     func isOfAnotherHistory(_ server: ServerID) -> Bool {

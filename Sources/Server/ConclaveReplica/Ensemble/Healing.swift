@@ -11,7 +11,8 @@ import ConclaveWire
 struct Healing: Sendable {
     /// The work that is due at ``nextDeadline``.
     enum Duty {
-        case alert(String)
+        /// The other servers have had no quorum for so long that the operator is needed.
+        case alert
         case ask(for: [Zxid])
         /// All missing entries have arrived, so storage can repair the log.
         case repair(StorageStep)
@@ -23,16 +24,12 @@ struct Healing: Sendable {
     private static let firstGapMilliseconds: Int64 = 500
     private static let longestGapMilliseconds: Int64 = 16_000
 
-    /// The shell command with which the operator accepts the loss of data.
-    private var acceptLossCommand: String
     /// The corrupt ranges of the log that peers may be able to fill. The list is emptied after one repair attempt.
     private var holes: [LogHole] = []
     private var entries: [Zxid: [UInt8]] = [:]
     private var nextQuestion = Instant.distantFuture
     private var questionGap = firstGapMilliseconds
     private var nextAlert = Instant.distantFuture
-
-    init(acceptLossCommand: String = "") { self.acceptLossCommand = acceptLossCommand }
 
     var nextDeadline: Instant { min(nextQuestion, nextAlert) }
     private var missing: [Zxid] { holes.flatMap(\.zxids).filter { entries[$0] == nil } }
@@ -41,7 +38,6 @@ struct Healing: Sendable {
 
     /// Starts healing if recovery has found the data missing, corrupt or copied from another server.
     mutating func assess(_ data: MemberData, _ member: inout Member) {
-        acceptLossCommand = data.acceptLossCommand
         become(data.soundness, &member)
         switch data.soundness {
         case .whole, .empty: break
@@ -59,6 +55,22 @@ struct Healing: Sendable {
         member.updateHistory { [others = member.membership.otherVoters] in $0.mayHaveMet(others) }
         become(.blank, &member)
         awaitHealing(.info, "has no data, but other servers do", &member)
+    }
+
+    /// Continues with an empty tree, after storage has set this server's files aside for a recovered history.
+    mutating func leftHistory(_ tree: DataTree, keptIn: String?, _ member: inout Member) {
+        let other = member.history.finishJoining()
+        member.log.savedAcceptedEpoch(0)
+        member.log.savedCurrentEpoch(0)
+        member.log.replace(endingAt: .zero)
+        member.server.replace(tree)
+        member.candidacy.dropDecision()
+        member.elector.greeting = member.history.greeting
+        member.elector.forgetPeerHistories()
+        member.elector.awaitHistory()
+        if let keptIn { member.actions.log(.warning, "this server has moved its files to \(keptIn)") }
+        guard other?.fork?.awaitsQuorum == true else { return foundHistory(&member) }
+        become(.whole, &member)
     }
 
     mutating func healed(_ how: String, _ member: inout Member) {
@@ -86,8 +98,10 @@ struct Healing: Sendable {
     /// Sends the repair requests and alerts that are due while the server has no leader.
     /// - Returns: whether storage has been asked to repair the log.
     mutating func tick(_ member: inout Member) -> Bool {
-        switch member.isHealing ? tick(now: member.now) : nil {
-        case .alert(let text): member.actions.log(.error, text, .cannotHeal)
+        switch member.isHealing && !member.history.isSuperseded ? tick(now: member.now) : nil {
+        case .alert:
+            let text = "this server cannot recover its data: the other servers have no quorum without it. "
+            member.actions.log(.error, text + member.advice.afterLoss, .cannotHeal)
         case .ask(let zxids) where member.candidacy.decision == nil:
             for voter in member.membership.configuration.voters { send(.wanted(zxids), to: voter, &member) }
         case .repair(let step) where member.candidacy.decision == nil:
@@ -166,12 +180,7 @@ struct Healing: Sendable {
     mutating func tick(now: Instant) -> Duty? {
         if now >= nextAlert {
             nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
-            return .alert(
-                "this server cannot recover its data: the other servers have no quorum without it. Start those "
-                    + "that are down. If their data is gone too, acknowledged writes may be lost. In that case, "
-                    + "follow docs/Embedding.md#recover-from-lost-volumes if this server is embedded in a service. "
-                    + "Otherwise, to accept the loss, stop the server, run this command and start it again: "
-                    + acceptLossCommand)
+            return .alert
         }
         guard now >= nextQuestion else { return nil }
         nextQuestion = now.advanced(byMilliseconds: questionGap)

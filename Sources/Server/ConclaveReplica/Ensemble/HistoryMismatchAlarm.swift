@@ -26,7 +26,7 @@ struct HistoryMismatchAlarm: Sendable {
     /// - Returns: whether a warning is due.
     mutating func met(_ other: Rival, blocksElection: Bool, now: Instant) -> Bool {
         if blocksElection {
-            if rival == nil { nextAlert = now.advanced(byMilliseconds: Self.firstAlertMilliseconds) }
+            if rival == nil { alertSoon(now: now) }
             rival = other
         }
         guard now >= nextWarning else { return false }
@@ -34,7 +34,10 @@ struct HistoryMismatchAlarm: Sendable {
         return true
     }
 
-    mutating func alertNow(about other: Rival?) { (rival, nextAlert) = (other, .start) }
+    /// Schedules the first error, after enough time to hear the other servers.
+    mutating func alertSoon(now: Instant) { nextAlert = now.advanced(byMilliseconds: Self.firstAlertMilliseconds) }
+
+    mutating func alertNow(about other: Rival) { (rival, nextAlert) = (other, .start) }
 
     mutating func called(now: Instant) { nextAlert = now.advanced(byMilliseconds: Healing.alertGapMilliseconds) }
 

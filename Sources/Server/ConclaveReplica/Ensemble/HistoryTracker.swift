@@ -20,9 +20,12 @@ struct HistoryTracker: Sendable {
     /// it.
     private(set) var donor: ServerID?
     /// The history that recovery read from disk at startup.
-    private var stored = StoredHistory()
+    private(set) var stored = StoredHistory()
+    /// The recovered history that this server joins as soon as storage has set its own files aside.
+    private(set) var joining: HistorySummary?
 
     private(set) var alarm = HistoryMismatchAlarm()
+    var floor = EpochFloor()
 
     private static let noteGapMilliseconds: Int64 = 1_000
 
@@ -31,8 +34,8 @@ struct HistoryTracker: Sendable {
     /// - Parameters:
     ///   - last: where the log ends.
     ///   - others: the other voters.
-    init(_ data: MemberData, last: Zxid, others: [ServerID]) {
-        stored = data.history
+    init(_ data: MemberData, last: Zxid, others: [ServerID], now: Instant) {
+        (stored, floor) = (data.history, EpochFloor(data.history))
         (saved, committed, noted) = (stored.record, stored.committed, stored.committed)
         random = SeededRandom(seed: stored.seed)
         // Only standalone servers write in epoch 0.
@@ -46,15 +49,18 @@ struct HistoryTracker: Sendable {
         }
         let isRecorded = found == stored.record && found != nil && data.soundness == .whole
         if !isRecorded, !wasAlone, data.soundness != .empty { mayHaveMet(others) }
-        if isSuperseded { alarm.alertNow(about: nil) }
+        if isSuperseded { alarm.alertSoon(now: now) }
     }
 
     // MARK: The record
 
     var greeting: HistorySummary {
+        let awaitsQuorum = record.fork?.awaitsQuorum == true
         var greeting = HistorySummary(
-            id: claim.settledID, hadOneVoter: record.deployment != .ensemble, met: record.met)
-        greeting.ancestors = record.ancestors
+            id: claim.settledID, hadOneVoter: record.deployment != .ensemble || awaitsQuorum, met: record.met)
+        // A recovered history replaces its parent only once it has a quorum.
+        if !awaitsQuorum { greeting.ancestors = record.ancestors }
+        (greeting.highestEpoch, greeting.fork) = (floor.highest, record.fork)
         return greeting
     }
 
@@ -70,7 +76,7 @@ struct HistoryTracker: Sendable {
     /// The record as ``joined(_:)`` will leave it; `nil` if the trail is not new.
     func changedRecord(with trail: EpochHistory) -> HistoryRecord? {
         var next = record
-        next.trail = trail
+        next.adopt(trail)
         return next == record ? nil : next
     }
 
@@ -85,18 +91,24 @@ struct HistoryTracker: Sendable {
     /// Copies from a peer the ids of the histories that this history replaced, so that they are remembered even without
     /// the server that began it.
     mutating func learnAncestors(from other: HistorySummary?) {
-        guard let other, let id = other.id, id == claim.settledID, record.ancestors.isEmpty else { return }
-        record.ancestors = other.ancestors
+        guard let other, let id = other.id, id == claim.settledID else { return }
+        if record.fork == nil, let fork = other.fork {
+            record.fork = HistoryFork(parent: fork.parent, last: fork.last, awaitsQuorum: false)
+        }
+        guard record.ancestors.isEmpty else { return }
+        record.ancestors = other.ancestors.isEmpty ? [other.fork?.parent].compactMap(\.self) : other.ancestors
     }
 
     /// - Parameter epoch: the epoch in which this server is the only voter; `nil` if there are other voters.
     mutating func votes(aloneIn epoch: Int64?) {
         (record.deployment, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
+        record.fork?.awaitsQuorum = false
     }
 
     /// Gives the history a new random id, which separates it from all other copies.
     mutating func rename(inEpoch epoch: Int64? = nil) {
         (record.claim, record.epoch) = (.settled(ClusterID(random: random.next())), epoch ?? record.epoch)
+        record.fork = nil
     }
 
     func own(digest: Int64?) -> LocalHistory {
@@ -114,10 +126,29 @@ struct HistoryTracker: Sendable {
     /// Whether the operator has replaced this history by another, so that its data are stale.
     var isSuperseded: Bool { record.successor != nil }
 
-    mutating func supersede(by rival: HistoryMismatchAlarm.Rival) {
-        record.successor = rival.id
+    /// - Parameter epoch: the epoch that the other history has reached.
+    mutating func supersede(by rival: HistoryMismatchAlarm.Rival, epoch: Int64) {
+        (record.successor, record.successorEpoch) = (rival.id, epoch)
         alarm.alertNow(about: rival)
     }
+
+    mutating func beginJoining(_ other: HistorySummary) { joining = other }
+
+    /// Forgets the history that storage has set aside, and returns the one that this server joins.
+    ///
+    /// A server that votes for a recovered member takes its cluster id at once, so that it ignores the members that
+    /// still have the earlier history.
+    mutating func finishJoining() -> HistorySummary? {
+        let other = joining.take()
+        let id = other?.fork?.awaitsQuorum == true ? other?.id : nil
+        record = HistoryRecord(id.map(HistoryClaim.settled) ?? .unnamed, .ensemble, met: record.met)
+        (saved, committed, noted, divergence, isTreeCorrupt, donor) = (nil, .zero, .zero, nil, false, nil)
+        alarm.clear()
+        return other
+    }
+
+    /// The last write of corrupt files, as far as it is known to be committed.
+    var lastKnownWrite: HistorySummary.LastWrite { .init(committed, at: nil) }
 
     /// Records a server with a different cluster id, and returns a rate-limited warning for the operator.
     mutating func met(
@@ -134,21 +165,11 @@ struct HistoryTracker: Sendable {
 
     /// Returns a periodic error with advice for the operator while a history mismatch leaves this server without a
     /// leader.
-    mutating func alert(own last: HistorySummary.LastWrite, now: Instant) -> ServerEvent? {
-        guard now >= alarm.nextAlert else { return nil }
+    mutating func alert(_ advice: RecoveryAdvice, now: Instant) -> ServerEvent? {
         alarm.called(now: now)
-        guard let own = claim.settledID, let other = record.successor ?? alarm.rival?.id else { return nil }
-        let sides = "its history is \(own) (\(last))" + (alarm.rival.map { ", and \($0)" } ?? "")
-        let giveUp = "stop this server, run this and start it: \(stored.command(.giveUp))"
-        let advice =
-            if isSuperseded {
-                "History \(other) has replaced \(own), so this copy is stale. To join \(other), give all servers the same list, \(giveUp)"
-            } else if record.ancestors.contains(other) {
-                "History \(own) has replaced \(other). Run 'conclave data give-up' on each server that still has \(other)"
-            } else {
-                "Start the servers that are down, or choose a history as docs/ClusterID.md describes. To join \(other), \(giveUp)"
-            }
-        return ServerEvent(.error, "this server has no leader: \(sides). \(advice)", .cannotHeal)
+        return advice.onMismatch(successor: record.successor).map {
+            ServerEvent(.error, "this server has no leader: " + $0, .cannotHeal)
+        }
     }
 
     // MARK: The committed zxid
@@ -196,7 +217,7 @@ struct HistoryTracker: Sendable {
         defer { (divergence, isTreeCorrupt) = (nil, false) }
         guard keeping == .everything else { return isTreeCorrupt }
         (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochHistory())
-        if !knowsIDs { (record.claim, record.ancestors) = (.unnamed, []) }
+        if !knowsIDs { (record.claim, record.ancestors, record.fork) = (.unnamed, [], nil) }
         return true
     }
 
@@ -205,6 +226,12 @@ struct HistoryTracker: Sendable {
     mutating func joined(_ trail: EpochHistory?) {
         (divergence, isTreeCorrupt) = (nil, false)
         alarm.clear()
-        record.trail = trail ?? record.trail
+        if let trail { record.adopt(trail) }
+    }
+}
+
+extension HistoryRecord {
+    fileprivate mutating func adopt(_ trail: EpochHistory) {
+        (self.trail, isBegunByServer) = (trail, isBegunByServer || trail.beginsEmpty)
     }
 }

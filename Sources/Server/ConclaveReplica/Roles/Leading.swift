@@ -10,6 +10,8 @@ struct Leading: Sendable {
 
     var hub: LearnerHub
     private(set) var proposalSizes = ProposalSizes()
+    /// Whether this leader was elected without any data, and must announce that.
+    private let beginsHistory: Bool
     /// The proposals that are held back until the pending reconfiguration is committed.
     private var afterChange: [Proposal] = []
     private var revalidationReplies = RevalidationReplies()
@@ -21,9 +23,10 @@ struct Leading: Sendable {
         let machine = LeaderMachine(
             options: member.options, configuration: member.membership.configuration,
             lastSeen: member.membership.pending,
-            acceptedEpoch: log.acceptedEpoch, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
+            acceptedEpoch: member.epochToExceed, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
             history: log.recent, naming: member.makeIDAgreement(), now: now)
         hub = LearnerHub(machine)
+        beginsHistory = member.isEmpty && !member.history.floor.isTemporary
         for (link, bytes) in member.earlyLinks.take() {
             hub.accept(link, now: now)
             hub.machine.received(bytes.span, on: link, now: now)
@@ -128,6 +131,7 @@ struct Leading: Sendable {
             member.updateHistory()
             member.serve(as: .leader, in: epoch)
             refreshView(&member)
+            if beginsHistory { member.actions.log(.warning, FirstEpoch.announcement(of: epoch)) }
             member.actions.log(.info, "this server leads epoch \(epoch)", .leading)
             member.actions.append(.roleChanged(.leader))
         case .synchronised(let link, let id):

@@ -45,7 +45,9 @@ struct Learning: Sendable {
         return LearnerMachine(
             options: options, role: role, leader: leader, acceptedEpoch: member.log.acceptedEpoch,
             currentEpoch: member.log.currentEpoch, lastZxid: member.log.lastLogged, wantsSnapshotIn: wantsSnapshotIn,
-            configuration: member.membership.configuration, hasForgotten: member.isHealing,
+            configuration: member.membership.configuration,
+            // A server that has not skipped epochs yet must not complete the leader's quorum.
+            hasForgotten: member.isHealing || member.history.floor.mustSkip,
             own: member.elector.greeting == nil ? nil : member.history.own(digest: member.digest), now: member.now)
     }
 

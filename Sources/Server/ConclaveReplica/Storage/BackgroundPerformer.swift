@@ -47,7 +47,7 @@ struct BackgroundJobs {
         case .purge: .purged(try snapshots.purge(&volume))
         case .findEntries(let zxids): .foundEntries(try snapshots.entries(zxids, &volume))
         case .append, .saveAcceptedEpoch, .saveCurrentEpoch, .reload, .receivedSnapshot, .rollLog, .close,
-            .beginHealing, .fillHoles, .saveHistory, .noteCommitted:
+            .beginHealing, .fillHoles, .leaveHistory, .saveHistory, .noteCommitted:
             throw StorageError(.misuse, "a request for the log thread was sent to the background thread")
         }
     }

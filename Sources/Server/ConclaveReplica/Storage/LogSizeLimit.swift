@@ -35,14 +35,20 @@ struct LogSizeLimit: Sendable {
         actions.log(
             .warning,
             "low disk space: the volume of the transaction log has \(freeBytes >> 20) of \(space.totalBytes >> 20) MiB "
-                + "free, and the server ends when it is full. \(rules.adviceOnSpace)")
+                + "free, and the server ends when it is full. \(rules.adviceOnSpace())")
     }
 }
 
 extension StorageRules {
     /// Names the configuration key that reduces the disk use of a server with these rules.
-    package var adviceOnSpace: String {
-        if !purgesAfterSnapshots, !(1...1_000).contains(purgeMilliseconds) {
+    ///
+    /// - Parameter snapshots: how many snapshots a full volume holds; `nil` if there is still room for more. A purge
+    ///   frees nothing until there are more snapshots than it keeps.
+    package func adviceOnSpace(snapshots: Int? = nil) -> String {
+        if let snapshots, snapshots <= 3 {
+            "Enlarge the volume or remove other files from it, because a purge would free nothing yet"
+        } else if !purgesAfterSnapshots, !(1...1_000).contains(purgeMilliseconds), snapshots ?? .max > retainedSnapshots
+        {
             "Enlarge the volume, or purge old files promptly with autopurge.purgeInterval=1s"
         } else if retainedSnapshots > 3 {
             "Enlarge the volume, or keep fewer snapshots with autopurge.snapRetainCount=3"

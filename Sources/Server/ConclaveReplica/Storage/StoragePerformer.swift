@@ -19,12 +19,13 @@ package protocol StoragePerforming: SendableMetatype {
 package struct StoragePerformer<D: Disk>: StoragePerforming {
     package var store: Store<D>
     private let treeOptions: TreeOptions
+    private let server: ServerID
     private let jobs: BackgroundJobs
     private var bytesUntilMeasurement = 0
 
     package init(_ store: Store<D>, for replica: borrowing ReplicaMachine) {
         self.store = store
-        treeOptions = replica.tree.options
+        (treeOptions, server) = (replica.tree.options, replica.options.myID)
         jobs = BackgroundJobs(ensemble: replica.options, rules: replica.member.storage.rules)
     }
 
@@ -70,6 +71,10 @@ package struct StoragePerformer<D: Disk>: StoragePerforming {
             var loader = TreeLoader(options: treeOptions)
             let data = try store.fill(holes, with: entries, into: &loader)
             return .filledHoles(data, loader.tree)
+        case .leaveHistory:
+            var loader = TreeLoader(options: treeOptions)
+            let keptIn = try store.leaveHistory(member: server.rawValue, into: &loader)
+            return .leftHistory(loader.tree, keptIn: keptIn)
         case .findEntries(let zxids): return .foundEntries(try store.entries(zxids))
         case .close:
             try store.close()

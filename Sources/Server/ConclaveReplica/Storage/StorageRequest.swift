@@ -30,6 +30,8 @@ package enum StorageRequest: Sendable {
     case beginHealing
     /// Repair the corrupt ranges of the logs with these entries, and reload the tree.
     case fillHoles([LogHole], [Zxid: [UInt8]])
+    /// Set this member's files aside and continue with an empty tree.
+    case leaveHistory
     /// Find the log entries that another server needs for its repair.
     case findEntries([Zxid])
     /// Close the store. This is the last request.
@@ -40,7 +42,7 @@ package enum StorageRequest: Sendable {
         switch self {
         case .readHistory, .snapshot, .purge, .findEntries: true
         case .append, .saveAcceptedEpoch, .saveCurrentEpoch, .reload, .receivedSnapshot, .rollLog, .close,
-            .beginHealing, .fillHoles, .saveHistory, .noteCommitted:
+            .beginHealing, .fillHoles, .leaveHistory, .saveHistory, .noteCommitted:
             false
         }
     }
@@ -90,13 +92,15 @@ package enum StorageReport: Sendable {
     /// - Parameter aside: the directories into which corrupt files were moved.
     case beganHealing(aside: [String])
     indirect case filledHoles(MemberData, DataTree)
+    /// - Parameter keptIn: the folders that keep the old files, if there were any.
+    indirect case leftHistory(DataTree, keptIn: String?)
     case foundEntries([RepairMessage.Entry])
 
     /// Whether this report completes a ``StorageStep``.
     var endsStep: Bool {
         switch self {
         case .appended, .acceptedEpochSaved, .currentEpochSaved, .historySaved, .reloaded, .notCut, .beganHealing,
-            .filledHoles:
+            .filledHoles, .leftHistory:
             true
         case .historyRead, .snapshot, .purged, .foundEntries: false
         }

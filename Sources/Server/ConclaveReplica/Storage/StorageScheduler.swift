@@ -16,10 +16,11 @@ package enum StorageStep: Sendable {
     case replaceHistory
     case beginHealing
     case fillHoles([LogHole], [Zxid: [UInt8]])
+    case leaveHistory
 
     fileprivate var changesHistory: Bool {
         switch self {
-        case .reload, .replaceHistory, .beginHealing, .fillHoles: true
+        case .reload, .replaceHistory, .beginHealing, .fillHoles, .leaveHistory: true
         case .append, .saveAcceptedEpoch, .saveCurrentEpoch, .saveHistory: false
         }
     }
@@ -133,6 +134,7 @@ struct StorageScheduler: Sendable {
         case .reload(let zxid): request(.reload(truncatingTo: zxid))
         case .beginHealing: request(.beginHealing)
         case .fillHoles(let holes, let entries): request(.fillHoles(holes, entries))
+        case .leaveHistory: request(.leaveHistory)
         case .replaceHistory: return .replacement
         }
         return .request

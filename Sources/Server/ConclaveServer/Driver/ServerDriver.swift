@@ -202,8 +202,7 @@ final class ServerDriver {
     private func fail(_ error: StorageError) {
         let failure = ZooKeeperError(.storageFailure, path: error.file, message: error.description)
         let advice =
-            error.code == .full
-            ? ". Free some space before you start it again. " + configuration.storageRules.adviceOnSpace : ""
+            error.code == .full ? ". Free some space before you start it again. " + configuration.adviceOnFullDisk : ""
         note(.error, "storage failed, the server shuts down: \(error)\(advice)", .failed)
         isStopping = true
         stopAccepting()

@@ -85,17 +85,25 @@ enum Starter {
         treeOptions.digestEnabled = options.digestEnabled
         treeOptions.extendedTypes = options.extendedTypes
         treeOptions.hashSeed = options.hashSeed
-        let data = try OpenedData.open(
-            configuration, treeOptions: treeOptions, seed: random.next(), isTemporary: hooks.isDataTemporary)
-        let allWarnings = warnings + data.warnings
-        for warning in allWarnings { log.record(ServerEvent(.warning, warning)) }
-
+        let locks = HeldLocks(try OpenedData.lock(configuration, isTemporary: hooks.isDataTemporary))
+        // Open the audit log before the data, so that a refused start has not carried out an operator's decision.
         let audit = try openAudit(configuration, log)
         var isStarted = false
         defer { if !isStarted { audit?.finish() } }
+        var allWarnings = warnings
+        let data: OpenedData
+        do throws(ZooKeeperError) {
+            data = try OpenedData.open(
+                configuration, treeOptions: treeOptions, seed: random.next(), isTemporary: hooks.isDataTemporary,
+                warnings: &allWarnings)
+        } catch {
+            for warning in allWarnings.dropFirst(warnings.count) { log.record(ServerEvent(.warning, warning)) }
+            throw error
+        }
+        for warning in allWarnings { log.record(ServerEvent(.warning, warning)) }
+
         let loop = try EventLoop(name: "conclave-loop")
         let (ending, roles, gate) = (Termination(), RolePublisher(onChange: hooks.onRole), FaultGate())
-        let locks = HeldLocks(data.locks)
         let ended: @Sendable (ZooKeeperError?) -> Void = { [log] error in
             log.finish()
             // Release the directory locks before signalling the end, because a waiter may start another server there at

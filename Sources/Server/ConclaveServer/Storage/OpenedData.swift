@@ -2,107 +2,89 @@ import ConclaveAdmin
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveSystem
 import ConclaveTree
 
-/// A data directory that has been locked and recovered, with the loaded tree and the open store.
+/// A data directory that has been recovered, with the loaded tree and the open store.
 struct OpenedData {
     let store: Store<FileDisk>
     let tree: DataTree
-    let locks: [DirectoryLock]
     let found: MemberData
     /// The newest transactions, for servers that catch up.
     let recent: [Transaction]
     /// Measurements of the recovery, such as its duration and the number of replayed transactions.
     let statistics: StorageStatistics
-    /// Warnings to log for the operator.
-    let warnings: [String]
 
     var recovered: Recovered { found.recovered }
 
-    /// Locks the configured directories and recovers their data. Blocks on file I/O.
+    /// Creates and locks the configured directories. Blocks on file I/O.
     ///
-    /// - Throws: `.storageFailure` if the directories are in use, cannot be written, or hold unusable data.
-    static func open(
-        _ configuration: ServerConfiguration, treeOptions: TreeOptions, seed: UInt64, isTemporary: Bool
-    ) throws(ZooKeeperError) -> OpenedData {
-        let start = SystemClock.now()
-        // Skip preallocation on a nearly full disk, so that the log keeps working while single transactions still fit.
-        var disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, createsPrivateFolders: true)
-        var locks: [DirectoryLock] = []
+    /// - Throws: `.storageFailure` if the directories are in use or cannot be written.
+    static func lock(_ configuration: ServerConfiguration, isTemporary: Bool) throws(ZooKeeperError) -> [DirectoryLock]
+    {
+        var disk = FileDisk(isTemporary: isTemporary, createsPrivateFolders: true)
         do {
-            for directory in Set([configuration.dataDirectory, configuration.logDirectory]).sorted() {
+            return try Set([configuration.dataDirectory, configuration.logDirectory]).sorted().map { directory in
                 if !configuration.createsDirectories, try !disk.exists(directory) {
                     throw DiskError(
                         .notFound, path: directory, message: "does not exist, and datadir.autocreate is off")
                 }
                 try disk.createDirectory(directory)
-                locks.append(try DirectoryLock(directory))
+                return try DirectoryLock(directory)
             }
         } catch let error as DiskError {
             throw ZooKeeperError(.storageFailure, path: error.path, message: error.message)
         } catch {
             throw ZooKeeperError(.storageFailure, path: configuration.dataDirectory, message: "\(error)")
         }
-        let recentLimit = configuration.ensemble.map { $0.consensus.commitLogCount + 1 } ?? 0
-        var loader = TreeLoader(options: treeOptions, keepingRecent: recentLimit)
-        var recovery = Recovery(
+    }
+
+    /// Recovers the data of the locked directories. Blocks on file I/O.
+    ///
+    /// - Parameter warnings: receives what the operator must be told, also if the data is refused.
+    /// - Throws: `.storageFailure` if the directories cannot be written, or hold unusable data.
+    static func open(
+        _ configuration: ServerConfiguration, treeOptions: TreeOptions, seed: UInt64, isTemporary: Bool,
+        warnings: inout [String]
+    ) throws(ZooKeeperError) -> OpenedData {
+        let start = SystemClock.now()
+        // Skip preallocation on a nearly full disk, so that the log keeps working while single transactions still fit.
+        let disk = FileDisk(reservesOnlyWithRoom: true, isTemporary: isTemporary, createsPrivateFolders: true)
+        let files = StoppedDirectory(
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,
             options: configuration.storageOptions(seed: seed))
+        let recentLimit = configuration.ensemble.map { $0.consensus.commitLogCount + 1 } ?? 0
+        var opener = DataOpener(
+            plan(configuration, isTemporary: isTemporary), files,
+            loader: TreeLoader(options: treeOptions, keepingRecent: recentLimit), seed: seed)
         do throws(StorageError) {
-            var warnings = try carryOutDecisions(configuration, on: disk, seed: seed)
-            var store: Store<FileDisk>
-            var found: MemberData
-            if let ensemble = configuration.ensemble, let id = ensemble.myID {
-                let empty = loader
-                (store, found) = try recovery.open(member: id.rawValue, into: &loader)
-                if ensemble.configuration.voters.count > 1, configuration.createsDatabase,
-                    isUnusedStandalone(found, loader.tree)
-                {
-                    recovery = try store.giveUpHistory()
-                    loader = empty
-                    (store, found) = try recovery.open(member: id.rawValue, into: &loader)
-                }
-                found.history.hadWrongDigest = !loader.digestMismatches.isEmpty
-                if ensemble.configuration.voters == [id], ensemble.pending == nil {
-                    try refuseDamage(found)
-                    if !wasAgreedOn(ensemble.configuration, loader.tree) { try recovery.checkMayVoteAlone(with: found) }
-                }
-            } else {
-                (store, found) = try recovery.openStandalone(into: &loader)
-            }
-            try refuse(loader.problems)
-            warnings += found.recovered.warnings + loader.problems.map(\.description)
+            defer { warnings += opener.warnings }
+            let opened = try opener.open()
             warnings += Set([configuration.dataDirectory, configuration.logDirectory]).sorted().compactMap(exposure)
-            warnings += loader.digestMismatches.map {
-                "replaying \($0.zxid): digest mismatch: found \($0.found), the log says \($0.expected)"
-            }
             var statistics = StorageStatistics()
             statistics.loads.record(from: start, to: SystemClock.now())
-            statistics.replayed.record(milliseconds: Int64(found.recovered.replayed))
-            statistics.digestMismatches = loader.digestMismatches.count
+            statistics.replayed.record(milliseconds: Int64(opened.found.recovered.replayed))
+            statistics.digestMismatches = opened.loader.digestMismatches.count
             return OpenedData(
-                store: store, tree: loader.tree, locks: locks, found: found,
-                recent: Array(loader.recent),
-                statistics: statistics, warnings: warnings)
+                store: opened.store, tree: opened.tree, found: opened.found, recent: Array(opened.loader.recent),
+                statistics: statistics)
         } catch {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)
         }
     }
 
-    /// Carries out the operator's pending `conclave data` decisions, and returns warnings that describe what was done.
-    private static func carryOutDecisions(_ configuration: ServerConfiguration, on disk: FileDisk, seed: UInt64)
-        throws(StorageError) -> [String]
-    {
-        var decisions = PendingDecisions(
-            dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory, disk: disk)
+    private static func plan(_ configuration: ServerConfiguration, isTemporary: Bool) -> StartPlan {
+        let member = configuration.ensemble.flatMap { ensemble in
+            ensemble.myID.map { StartPlan.Member($0, of: ensemble.configuration, pending: ensemble.pending) }
+        }
         let lists = ConfigurationFiles(inDataDirectory: configuration.dataDirectory)
-        let ensemble = configuration.ensemble
-        let voters = (ensemble?.configuration.voters ?? []) + (ensemble?.pending?.voters ?? [])
-        return try decisions.carryOut(
-            hasOtherVoters: voters.contains { $0 != ensemble?.myID }, storedLists: [lists.next, lists.main], seed: seed)
+        var plan = StartPlan(member: member, at: SystemClock.wallTime())
+        (plan.storedLists, plan.createsDatabase) = ([lists.next, lists.main], configuration.createsDatabase)
+        plan.isTemporary = isTemporary
+        return plan
     }
 
     /// A warning if other users can read snapshots or logs.
@@ -116,47 +98,6 @@ struct OpenedData {
         return
             "every user of this machine may read the data in \(directory), whatever the ACLs say; restrict it with chmod o-rx"
     }
-
-    /// Returns whether `list` matches the configuration that the ensemble committed. The version alone is not enough,
-    /// because it stays the same when an operator edits the file.
-    private static func wasAgreedOn(_ list: EnsembleConfiguration, _ tree: DataTree) -> Bool {
-        guard list.version != 0, let node = tree.find("/zookeeper/config"),
-            let agreed = try? EnsembleConfiguration(text: String(decoding: tree.data(of: node) ?? [], as: UTF8.self))
-        else { return false }
-        return agreed.version == list.version && agreed.voters == list.voters
-    }
-
-    /// Returns whether the server has only run standalone and never stored a user's node. Such data can be discarded.
-    /// Otherwise servers that were each tried out alone would have conflicting histories and could not form an
-    /// ensemble.
-    private static func isUnusedStandalone(_ found: MemberData, _ tree: DataTree) -> Bool {
-        let wasAlone = found.history.record.map { $0.deployment == .alone } ?? (tree.lastProcessed > .zero)
-        guard wasAlone, found.soundness == .whole, found.epochs.current == 0, tree.lastProcessed.epoch == 0 else {
-            return false
-        }
-        let fresh = DataTree(options: tree.options)
-        guard let root = tree.find("/"), let freshRoot = fresh.find("/") else { return false }
-        return tree.nodeCount == fresh.nodeCount && tree.stat(of: root) == fresh.stat(of: freshRoot)
-    }
-
-    /// Throws if the data is corrupt, because the only voter has no other server to recover from.
-    private static func refuseDamage(_ found: MemberData) throws(StorageError) {
-        guard case .damaged(let error, _) = found.soundness else { return }
-        throw StorageError(
-            error.code, file: error.file, offset: error.offset, error.finding,
-            advice: "Restore a backup; or, to continue without the lost data, run: " + found.acceptLossCommand)
-    }
-
-    /// Throws for load problems that would lose data if the server continued.
-    private static func refuse(_ problems: [LoadProblem]) throws(StorageError) {
-        for problem in problems {
-            switch problem {
-            case .timeToLiveNodesWithoutExtendedTypes:
-                throw StorageError(.unsupported, problem.description + "; start with extendedTypesEnabled=true")
-            case .unknownACLKey, .missingBuiltInNode, .unplacedNodes, .digestMismatch: break
-            }
-        }
-    }
 }
 
 extension ServerConfiguration {
@@ -166,6 +107,14 @@ extension ServerConfiguration {
         var disk = FileDisk()
         // Ignore errors here, because startup reports an unreadable data directory.
         return (try? disk.exists(PathText.join(dataDirectory, Decision.continueAlone.fileName))) == true
+    }
+
+    /// Says how to make room on a volume that has run full. Blocks on file I/O.
+    var adviceOnFullDisk: String {
+        var disk = FileDisk()
+        // If the folder cannot be listed, the advice does not rely on a purge.
+        let names = (try? disk.list(PathText.join(dataDirectory, FileName.versionDirectory))) ?? []
+        return storageRules.adviceOnSpace(snapshots: names.count { FileName.snapshot($0) != nil })
     }
 
     var storageRules: StorageRules {
@@ -195,6 +144,7 @@ extension ServerConfiguration {
         // A standalone server cannot fetch data from another server, so it always creates a database, as Apache's does.
         options.autoCreate = createsDatabase || ensemble == nil
         options.writesDigest = digestEnabled
+        options.absoluteLogDirectory = FileDisk.absolute(logDirectory)
         return options
     }
 }

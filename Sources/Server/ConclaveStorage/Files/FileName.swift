@@ -7,12 +7,14 @@ import ConclaveCore
 /// <dataDir>/version-2/snapshot.<zxid>[.gz|.snappy]
 /// <dataDir>/version-2/acceptedEpoch, currentEpoch
 /// <dataDir>/version-2/conclave.member, conclave.healing, conclave.damaged/
-/// <dataDir>/version-2/conclave.history, conclave.given-up, conclave.replaced/
-/// <dataDir>/conclave.accept-loss, conclave.continue-alone, conclave.give-up     see ``Decision``
+/// <dataDir>/version-2/conclave.history, conclave.given-up, conclave.replaced/, conclave.logs
+/// <dataDir>/version-2/conclave.setting-aside.<number>, conclave.installing, recovered.*     see ``HistoryExchange``
+/// <dataDir>/conclave.accept-loss, conclave.continue-alone, conclave.give-up, conclave.recover     see ``Decision``
+/// <dataDir>/conclave.epoch
 /// <dataLogDir>/initialize            an empty start is allowed
 /// <dataLogDir>/version-2/log.<zxid>
 /// <dataLogDir>/version-2/conclave.committed, conclave.replaced/
-/// <dataLogDir>/version-2/conclave.confirmed, conclave.mending
+/// <dataLogDir>/version-2/conclave.confirmed, conclave.mending, conclave.owner
 /// ```
 ///
 /// Zxids are lower-case hexadecimal without padding. A log is named after its first transaction, a snapshot after the
@@ -42,6 +44,11 @@ package enum FileName {
     /// A marker file that is written when a member gives up its data. It is removed by the first start at which the
     /// member has a history again.
     static let givenUp = "conclave.given-up"
+    /// The file that remembers how far fencing tokens have come; see ``EpochMark``.
+    package static let epochMark = "conclave.epoch"
+    /// The files that say where the logs are and whose they are; see ``LogPairing``.
+    static let logPlace = "conclave.logs"
+    static let logOwner = "conclave.owner"
     package static let acceptLoss = Decision.acceptLoss.fileName
     /// The suffix of files that are still being written. A crash can leave such files behind.
     package static let temporarySuffix = ".tmp"
@@ -49,11 +56,14 @@ package enum FileName {
     package static func log(_ zxid: Zxid) -> String { "log." + hexadecimal(zxid) }
     package static func snapshot(_ zxid: Zxid) -> String { "snapshot." + hexadecimal(zxid) }
 
-    /// Returns whether `name` is a log, a snapshot, an epoch file, the confirmed mark or the member record.
+    /// Returns whether `name` is a log, a snapshot, an epoch file, or a record that describes them.
     static func isStoreFile(_ name: String) -> Bool {
-        logZxid(name) != nil || snapshot(name) != nil
-            || [acceptedEpoch, currentEpoch, currentEpoch + temporarySuffix, confirmed, member].contains(name)
+        logZxid(name) != nil || snapshot(name) != nil || isRecordOfFiles(name)
+            || [acceptedEpoch, currentEpoch, currentEpoch + temporarySuffix].contains(name)
     }
+
+    /// Returns whether `name` is one of the records by which recovery detects that files are missing.
+    static func isRecordOfFiles(_ name: String) -> Bool { [confirmed, member, logPlace, logOwner].contains(name) }
 
     static func hexadecimal(_ zxid: Zxid) -> String { String(UInt64(bitPattern: zxid.rawValue), radix: 16) }
 

@@ -27,10 +27,14 @@ package struct MemberData: Sendable {
     /// history.
     package var needsHistory = false
     package var history = StoredHistory()
-    /// The shell command with which the operator lets the server continue without the lost data.
-    package var acceptLossCommand = ""
 
     package init() {}
+
+    /// Whether the data comes from an ensemble with several voters, or was restored for one.
+    package var hasOtherVoters: Bool {
+        guard let record = history.record else { return false }
+        return record.deployment == .ensemble && record.met != [] && epochs.current > 0
+    }
 }
 
 extension StorageError {

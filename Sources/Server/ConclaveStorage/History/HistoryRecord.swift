@@ -15,6 +15,9 @@ import ConclaveWire
 ///     trail    see ``EpochHistory``
 ///     long     the id of the successor, 0 for none     ┐ optional; earlier releases
 ///     ids      see ``HistorySummary/ancestors``       ┘ ignore both
+///     int      the successor's epoch                   ┐
+///     boolean  whether a server has begun the history  │ optional, as above
+///     fork     see ``HistoryFork``                     ┘
 ///     int      Adler-32 of the bytes before
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
@@ -40,6 +43,13 @@ package struct HistoryRecord: Equatable, Sendable {
     package var ancestors: [ClusterID] = []
     /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
     package var successor: ClusterID?
+    /// The epoch that the successor had reached. Tokens must rise above it if the operator returns to this history.
+    package var successorEpoch: Int64 = 0
+    /// Whether a server is known to have begun this history. Its epoch may then lie as far above an unrelated backup as
+    /// the epoch of a restore from that backup would.
+    package var isBegunByServer = false
+    /// Where this history began, if `conclave data recover` has begun it.
+    package var fork: HistoryFork?
 
     package init(_ claim: HistoryClaim, _ deployment: Deployment, epoch: Int64 = 0, met: [ServerID]? = []) {
         self.claim = claim
@@ -57,24 +67,29 @@ package struct HistoryRecord: Equatable, Sendable {
         return deployment == .alone ? nil : found
     }
 
+    /// The ancestors of a history that replaces this one.
+    package var ancestorsOfSuccessor: [ClusterID] {
+        (ancestors + [claim.id].compactMap(\.self)).suffix(HistorySummary.ancestorLimit)
+    }
+
     /// Returns `nil` if the file is missing or corrupt. The server then learns the cluster id again from a leader.
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> HistoryRecord? {
-        guard var reader = try volume.readSealed(PathText.join(folder, FileName.history), magic: magic) else {
-            return nil
-        }
-        do {
-            let claim = try HistoryClaim(from: &reader)
-            guard let deployment = Deployment(rawValue: try reader.readByte()) else { return nil }
-            let epoch = Int64(try reader.readInt32())
-            var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistorySummary.readServers(&reader))
-            record.trail = try EpochHistory(from: &reader)
-            guard reader.remaining > 0 else { return record }
-            record.successor = ClusterID(rawValue: try reader.readInt64())
-            record.ancestors = try HistorySummary.readAncestors(&reader)
-            return record
-        } catch {
-            return nil
-        }
+        try volume.readSealed(PathText.join(folder, FileName.history), magic: magic, decode)
+    }
+
+    private static func decode(_ reader: inout ByteReader) throws(DecodingError) -> HistoryRecord? {
+        let claim = try HistoryClaim(from: &reader)
+        guard let deployment = Deployment(rawValue: try reader.readByte()) else { return nil }
+        let epoch = Int64(try reader.readInt32())
+        var record = HistoryRecord(claim, deployment, epoch: epoch, met: try HistorySummary.readServers(&reader))
+        record.trail = try EpochHistory(from: &reader)
+        guard reader.remaining > 0 else { return record }
+        record.successor = ClusterID(rawValue: try reader.readInt64())
+        record.ancestors = try HistorySummary.readAncestors(&reader)
+        guard reader.remaining > 0 else { return record }
+        (record.successorEpoch, record.isBegunByServer) = (Int64(try reader.readInt32()), try reader.readBool())
+        record.fork = try HistoryFork.read(&reader)
+        return record
     }
 
     package func publish<D: Disk>(as name: String = FileName.history, in folder: String, _ volume: inout Volume<D>)
@@ -84,68 +99,20 @@ package struct HistoryRecord: Equatable, Sendable {
     }
 
     var bytes: [UInt8] {
-        sealed(magic: Self.magic) { writer in
+        SealedFile.bytes(magic: Self.magic) { writer in
             claim.encode(into: &writer)
             writer.writeByte(deployment.rawValue)
             writer.writeInt32(Int32(clamping: epoch))
             HistorySummary.write(met, into: &writer)
             trail.encode(into: &writer)
-            guard successor != nil || !ancestors.isEmpty else { return }
+            let hasThirdPart = successorEpoch > 0 || isBegunByServer || fork != nil
+            guard successor != nil || !ancestors.isEmpty || hasThirdPart else { return }
             writer.writeInt64(successor?.rawValue ?? 0)
             HistorySummary.write(ancestors: ancestors, into: &writer)
+            guard hasThirdPart else { return }
+            writer.writeInt32(Int32(clamping: successorEpoch))
+            writer.writeBool(isBegunByServer)
+            HistoryFork.write(fork, into: &writer)
         }
-    }
-}
-
-/// The file `conclave.committed`, which holds the highest zxid that the member knows to be committed. It is overwritten
-/// about once a second without a sync, so after a power failure it may lag or be empty. It is only a lower bound.
-///
-/// ```
-/// "CNCLCOMM" | int version, 1 | long zxid | int Adler-32 of the bytes before
-/// ```
-enum CommittedMark {
-    private static let magic: Int64 = 0x434E_434C_434F_4D4D
-
-    static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> Zxid {
-        guard var reader = try volume.readSealed(PathText.join(folder, FileName.committed), magic: magic),
-            let zxid = try? reader.readInt64()
-        else { return .zero }
-        return Zxid(rawValue: zxid)
-    }
-
-    /// - Returns: whether the file is new, so that its folder needs a sync.
-    @discardableResult
-    static func write<D: Disk>(_ zxid: Zxid, in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> Bool
-    {
-        let path = PathText.join(folder, FileName.committed)
-        let bytes = sealed(magic: magic) { $0.writeInt64(zxid.rawValue) }
-        let isNew = try !volume.exists(path)
-        let file = try isNew ? volume.create(path) : volume.openForWriting(path)
-        defer { volume.close(file) }
-        try volume.write(file, bytes.span, at: 0)
-        return isNew
-    }
-}
-
-private func sealed(magic: Int64, _ body: (inout ByteWriter) -> Void) -> [UInt8] {
-    var writer = ByteWriter()
-    writer.writeInt64(magic)
-    writer.writeInt32(1)
-    body(&writer)
-    writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
-    return writer.bytes
-}
-
-extension Volume {
-    /// Returns a reader for the bytes between the version and the checksum, or `nil` if the file is missing or corrupt.
-    fileprivate mutating func readSealed(_ path: String, magic: Int64) throws(StorageError) -> ByteReader? {
-        let found: [UInt8]?
-        do { found = try readSmallFile(path) } catch {
-            guard error.code == .corrupt else { throw error }
-            return nil
-        }
-        guard let bytes = found, bytes.count >= 16 else { return nil }
-        let body = 12..<bytes.count - 4
-        return sealed(magic: magic) { $0.writeRaw(Array(bytes[body])) } == bytes ? ByteReader(bytes, in: body) : nil
     }
 }

@@ -10,6 +10,9 @@ package struct StoredHistory: Sendable {
     package var seed: UInt64 = 0
     /// Whether a digest in the logs differed from the tree's digest during replay.
     package var hadWrongDigest = false
+    package var mark = EpochMark()
+    /// Whether the data is deleted when the server stops. Such a history begins with the first epoch, and unannounced.
+    package var isTemporary = false
     private var directory = DataDirectory(dataDirectory: ".", logDirectory: ".")
 
     package init() {}
@@ -18,6 +21,7 @@ package struct StoredHistory: Sendable {
         (self.directory, self.seed) = (directory, seed ^ 0x6C69_6E65_6167_65)
         record = try HistoryRecord.read(in: directory.snapshots, &volume)
         committed = try CommittedMark.read(in: directory.logs, &volume)
+        mark = try EpochMark.read(in: directory, &volume)
     }
 
     /// The folders that preserve data replaced by a leader, as text for messages.
@@ -25,4 +29,16 @@ package struct StoredHistory: Sendable {
 
     /// The shell command with which the operator makes a decision about this data directory.
     package func command(_ decision: Decision) -> String { decision.command(for: directory) }
+
+    /// The shell command with which the operator withdraws the decisions about this data directory.
+    package var cancelCommand: String { "conclave data cancel " + PathText.quoted(directory.root) }
+
+    /// The error for a member's files that are started without the other voters.
+    package var missingVotersError: StorageError {
+        StorageError(
+            .layout, file: directory.snapshots,
+            "these are the files of a member of an ensemble, and the configuration lists no other voter",
+            advice: "Put the server.N lines back; or, to continue alone permanently, stop the other members and run: "
+                + command(.continueAlone))
+    }
 }

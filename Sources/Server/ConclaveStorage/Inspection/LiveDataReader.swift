@@ -15,7 +15,9 @@ package struct LiveDataReader<D: Disk> {
     /// it.
     package private(set) var synced: Zxid?
     /// The server's cluster id, or `nil` if it has none.
-    package private(set) var history: ClusterID?
+    package var history: ClusterID? { record?.claim.settledID }
+    /// What the server has recorded about its history, if anything.
+    package private(set) var record: HistoryRecord?
     /// The corruption that ended the reading of a log. It is cleared if the next log continues with the next zxid.
     package private(set) var damage: StorageError?
     /// Whether the last two transactions that were read came from the same file.
@@ -33,6 +35,16 @@ package struct LiveDataReader<D: Disk> {
     package init(dataDirectory: String, logDirectory: String, disk: D) {
         directory = DataDirectory(dataDirectory: dataDirectory, logDirectory: logDirectory)
         volume = Volume(disk: disk)
+    }
+
+    /// Returns the `dataLogDir` that a server has recorded in `dataDirectory`, or `nil` if its logs are in that
+    /// directory or it has recorded nothing.
+    package static func recordedLogDirectory(of dataDirectory: String, on disk: D) throws(StorageError) -> String? {
+        var volume = Volume(disk: disk)
+        let directory = DataDirectory(dataDirectory: dataDirectory, logDirectory: dataDirectory)
+        guard let pairing = try LogPairing.read(in: directory, &volume) else { return nil }
+        // The directory itself may be mounted elsewhere than it is for the server.
+        return try pairing.isCurrent(in: directory, &volume) ? nil : pairing.path
     }
 
     /// The disk, for tests.
@@ -55,9 +67,8 @@ package struct LiveDataReader<D: Disk> {
         snapshots = try currentSnapshots()
         logs = try directory.logFiles(&volume)
         let names = try volume.list(directory.snapshots)
-        history =
-            names.contains(FileName.history)
-            ? try HistoryRecord.read(in: directory.snapshots, &volume)?.claim.settledID : nil
+        record = names.contains(FileName.history) ? try HistoryRecord.read(in: directory.snapshots, &volume) : nil
+        if names.contains(FileName.logPlace) { try LogPairing.check(directory, &volume) }
         standsAlone = !names.contains(FileName.currentEpoch) && !names.contains(FileName.acceptedEpoch)
     }
 

@@ -40,6 +40,7 @@ struct DataLoader<D: Disk> {
     {
         var recovered = Recovered()
         try directory.prepare(&volume)
+        try LogPairing.check(directory, &volume)
         let confirmed = try readMark(&recovered, &volume)
         let files = try directory.logFiles(&volume)
         var candidates = try directory.snapshotFiles(&volume)
@@ -132,7 +133,11 @@ struct DataLoader<D: Disk> {
 
     private func readMark(_ recovered: inout Recovered, _ volume: inout Volume<D>) throws(StorageError) -> Zxid? {
         switch try ConfirmedMark.read(directory, &volume) {
-        case .absent: return nil
+        case .absent:
+            // If the operator has just moved the logs to a dataLogDir, their mark is still beside the snapshots.
+            guard directory.logs != directory.snapshots else { return nil }
+            let before = DataDirectory(dataDirectory: directory.root, logDirectory: directory.root)
+            return if case .confirmed(let zxid) = try ConfirmedMark.read(before, &volume) { zxid } else { nil }
         case .confirmed(let zxid): return zxid
         case .damaged:
             recovered.warnings.append("\(directory.confirmedPath) is corrupt and was ignored; it is rewritten")
@@ -157,13 +162,13 @@ struct DataLoader<D: Disk> {
             throw StorageError(
                 .missing, file: directory.snapshots,
                 "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.acceptLoss.command(for: directory))
         }
         if !options.trustEmptySnapshot, let epoch = try member.readEpoch(FileName.currentEpoch, &volume), epoch > 0 {
             throw StorageError(
                 .missing, file: directory.snapshots,
                 "no snapshot is here, but this server has taken part in epoch \(epoch)",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.giveUp.command(for: directory))
+                advice: "Restore the folder; or, to begin empty, run: " + Decision.acceptLoss.command(for: directory))
         }
         if options.autoCreate { return true }
         return try volume.exists(PathText.join(directory.logRoot, FileName.initialize))

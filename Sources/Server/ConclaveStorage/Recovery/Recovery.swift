@@ -53,12 +53,15 @@ package struct Recovery<D: Disk> {
 
     /// Recovers a standalone server, and assigns a cluster id if there is none.
     ///
+    /// - Parameter leavesEnsemble: whether the files may be a member's. The caller then assigns the cluster id.
     /// - Throws: recovery errors, and also if the files belong to a member of an ensemble with several voters, or if
     ///   the log folder of the previous run is missing.
-    package mutating func openStandalone(into target: inout some RecoveryTarget) throws(StorageError) -> (
-        store: Store<D>, found: MemberData
-    ) {
-        try opening { recovery throws(StorageError) in try recovery.recoverStandalone(into: &target) }
+    package mutating func openStandalone(into target: inout some RecoveryTarget, leavesEnsemble: Bool = false)
+        throws(StorageError) -> (store: Store<D>, found: MemberData)
+    {
+        try opening { recovery throws(StorageError) in
+            try recovery.recoverStandalone(into: &target, leavesEnsemble: leavesEnsemble)
+        }
     }
 
     /// Recovers an ensemble member and reads its epochs. If the files are corrupt, the result says so, `target` is
@@ -86,6 +89,26 @@ package struct Recovery<D: Disk> {
     /// Moves a damaged member's files aside, and opens an empty store that waits for a leader's data.
     mutating func openEmpty(member server: Int64) throws(StorageError) -> Store<D> {
         try opening { recovery throws(StorageError) in try recovery.startOver(server) }.0
+    }
+
+    /// Sets a member's history aside, if it has any, and opens an empty store that waits for another history.
+    ///
+    /// - Returns: the store, and the folders that keep the old files.
+    mutating func openWithoutHistory(member server: Int64, hasFiles: Bool, into target: inout some RecoveryTarget)
+        throws(StorageError) -> (store: Store<D>, keptIn: String?)
+    {
+        let exchange = HistoryExchange<D>(directory: directory)
+        return try opening { recovery throws(StorageError) in
+            var keptIn: String?
+            if hasFiles {
+                try exchange.stage([], as: FileName.givenUp, &recovery.parts.volume)
+                keptIn = try exchange.begin(&recovery.parts.volume)
+                try exchange.complete(&recovery.parts.volume)
+                recovery.parts.snapshots.forgetVerified()
+            }
+            try recovery.examineWithSnapshot(server, into: &target)
+            return keptIn
+        }
     }
 
     private mutating func opening<Found>(_ recover: (inout Self) throws(StorageError) -> Found) throws(StorageError)
@@ -120,7 +143,6 @@ package struct Recovery<D: Disk> {
             if !data.needsHistory { try parts.volume.remove(mark) }
         }
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
-        data.acceptLossCommand = data.history.command(.acceptLoss)
         return data
     }
 
@@ -131,15 +153,22 @@ package struct Recovery<D: Disk> {
         var data = found
         if found.soundness.isDamaged { try truncateBeforeDamage(writesEpochs: true) }
         try parts.member.endHealing(&parts.volume)
-        if found.recovered.isBlank {
-            parts.closeMark()
-            if try directory.snapshotFiles(&parts.volume).isEmpty { try loader.publishEmptySnapshot(&parts.volume) }
-            data = try examine(server, into: &target)
-            if case .damaged(let error, _) = data.soundness { throw error }
-        }
+        if found.recovered.isBlank { data = try examineWithSnapshot(server, into: &target) }
         data.soundness = .whole
         data.recovered.warnings.append(
             "\(FileName.acceptLoss) was found: this server votes with a history that ends at \(parts.lastZxid)")
+        return data
+    }
+
+    /// Loads a member's files, which must not be damaged. A directory without any snapshot gets an empty one first.
+    @discardableResult
+    private mutating func examineWithSnapshot(_ server: Int64, into target: inout some RecoveryTarget)
+        throws(StorageError) -> MemberData
+    {
+        parts.closeMark()
+        if try directory.snapshotFiles(&parts.volume).isEmpty { try loader.publishEmptySnapshot(&parts.volume) }
+        let data = try examine(server, into: &target)
+        if case .damaged(let error, _) = data.soundness { throw error }
         return data
     }
 
@@ -150,20 +179,32 @@ package struct Recovery<D: Disk> {
 
     // MARK: Standalone servers and the operator's decisions
 
-    private mutating func recoverStandalone(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
+    private mutating func recoverStandalone(into target: inout some RecoveryTarget, leavesEnsemble: Bool)
+        throws(StorageError) -> MemberData
+    {
         try directory.prepare(&parts.volume)
         var data = MemberData()
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
         let found = data.history.record
+        if !leavesEnsemble, found?.deployment == .ensemble, try !directory.snapshotFiles(&parts.volume).isEmpty,
+            try parts.volume.exists(directory.snapshotPath(FileName.currentEpoch)),
+            (try? parts.member.readEpoch(FileName.currentEpoch, &parts.volume)) != 0
+        {
+            throw data.history.missingVotersError
+        }
         let hasLost = try loadAlone(&data, into: &target)
+        guard !leavesEnsemble else { return data }
         var random = SeededRandom(seed: data.history.seed)
         let kept = found?.deployment == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
+        // The record's epoch is ahead of the log until the first transaction after a ``FirstEpoch``.
         let epoch = max(
-            Int64(max(parts.lastZxid, .zero).epoch),
-            (try? parts.member.readEpoch(FileName.currentEpoch, &parts.volume)) ?? 0)
+            Int64(max(parts.lastZxid, .zero).epoch), kept != nil && found?.deployment == .alone ? found?.epoch ?? 0 : 0,
+            try parts.member.readIntactEpoch(FileName.currentEpoch, &parts.volume))
         var record = HistoryRecord(
             .settled(kept ?? ClusterID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
         if !data.recovered.isNew { record.ancestors = found?.ancestors ?? [] }
+        if kept != nil { record.fork = found?.fork }
+        record.isBegunByServer = data.recovered.isNew || hasLost || kept != nil && found?.isBegunByServer == true
         if record != found { try record.publish(in: directory.snapshots, &parts.volume) }
         if kept == nil, let member = try MemberRecord.read(in: directory.snapshots, &parts.volume) {
             data.recovered.warnings.append(
@@ -181,8 +222,8 @@ package struct Recovery<D: Disk> {
     {
         let untouched = try Decision.acceptLoss.isPending(in: directory, &parts.volume) ? target : nil
         do throws(StorageError) {
-            if let found = data.history.record, try !directory.snapshotFiles(&parts.volume).isEmpty {
-                try checkMayRunStandalone(on: found)
+            if data.history.record?.deployment == .alone, try !directory.snapshotFiles(&parts.volume).isEmpty {
+                try checkLogsArePresent()
             }
             data.recovered = try load(into: &target)
             return false
@@ -198,39 +239,16 @@ package struct Recovery<D: Disk> {
         }
     }
 
-    private mutating func checkMayRunStandalone(on record: HistoryRecord) throws(StorageError) {
-        if record.deployment == .ensemble, try parts.volume.exists(directory.snapshotPath(FileName.currentEpoch)),
-            (try? parts.member.readEpoch(FileName.currentEpoch, &parts.volume)) != 0
-        {
-            throw missingVotersError
+    private mutating func checkLogsArePresent() throws(StorageError) {
+        try LogPairing.check(directory, &parts.volume)
+        guard try !parts.volume.exists(directory.confirmedPath), try directory.logFiles(&parts.volume).isEmpty else {
+            return
         }
-        if record.deployment == .alone, try !parts.volume.exists(directory.confirmedPath),
-            try directory.logFiles(&parts.volume).isEmpty
-        {
-            throw StorageError(
-                .missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them",
-                advice:
-                    "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
-                    + Decision.acceptLoss.command(for: directory))
-        }
-    }
-
-    /// Throws if the data comes from an ensemble with several voters. Call it after ``open(member:into:)`` when the
-    /// operator's configuration lists no other voter.
-    package func checkMayVoteAlone(with data: MemberData) throws(StorageError) {
-        // A server that was restored from a backup has an empty `met` list and may vote alone.
-        guard let record = data.history.record, record.deployment == .ensemble, record.met != [],
-            data.epochs.current > 0
-        else { return }
-        throw missingVotersError
-    }
-
-    private var missingVotersError: StorageError {
-        StorageError(
-            .layout, file: directory.snapshots,
-            "these are the files of a member of an ensemble, and the configuration lists no other voter",
-            advice: "Put the server.N lines back; or, to continue alone permanently, stop the other members and run: "
-                + Decision.continueAlone.command(for: directory))
+        throw StorageError(
+            .missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them",
+            advice:
+                "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
+                + Decision.acceptLoss.command(for: directory))
     }
 
     // MARK: Loading and healing
@@ -240,6 +258,8 @@ package struct Recovery<D: Disk> {
         if let name = recovered.snapshot { parts.snapshots.noteVerified(name) }
         parts.lastZxid = recovered.lastZxid
         parts.mark = try ConfirmedMark.establish(max(recovered.lastZxid, .zero), directory, &parts.volume)
+        try LogPairing.update(
+            directory, path: options.absoluteLogDirectory ?? directory.logRoot, seed: options.seed, &parts.volume)
         parts.schedule.reset()
         // Count the replayed transactions towards the next snapshot, so that repeated crashes do not make the replay
         // ever longer.

@@ -63,16 +63,6 @@ struct ReplacedData<D: Disk> {
         }
     }
 
-    /// Deletes the metadata files that ``keepEverything(_:)`` has left, so that recovery finds an empty directory.
-    func removeMetadata(_ volume: inout Volume<D>) throws(StorageError) {
-        for folder in directory.folders {
-            for name in try volume.list(folder) where FileName.isStoreFile(name) || name == FileName.history {
-                try volume.remove(PathText.join(folder, name))
-            }
-            try volume.synchronizeDirectory(folder)
-        }
-    }
-
     /// Writes a copy under a temporary name and renames it when it is complete. A failed attempt, for example on a full
     /// disk, therefore uses up neither a number nor disk space.
     private func publish(

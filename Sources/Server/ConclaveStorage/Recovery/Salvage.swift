@@ -13,7 +13,9 @@ struct Salvage<D: Disk> {
         writesEpochs: Bool, _ loader: inout DataLoader<D>, _ member: inout MemberFiles<D>, _ volume: inout Volume<D>
     ) throws(StorageError) {
         let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
-        let (base, end) = try intactPrefix(snapshots, logs, &loader, member.epochBoundaries, &volume)
+        var nothing = NoTarget()
+        let intact = try intactPrefix(into: &nothing, &loader, member.epochBoundaries, &volume)
+        let (base, end) = (intact?.base, intact?.end ?? .zero)
         // Accept the highest epoch that any file mentions, so that no epoch is used twice.
         var accepted = (snapshots.map(\.zxid) + logs + [end]).map { Int64($0.epoch) }.max() ?? 0
         accepted = max(
@@ -31,28 +33,31 @@ struct Salvage<D: Disk> {
             return false
         }
         if keepsLogs, let last = logs.last(where: { $0 <= end }) { try cut(last, behind: end, &volume) }
-        try damaged.moveAside(&volume) { $0 == FileName.confirmed || $0 == FileName.member }
+        try damaged.moveAside(&volume, where: FileName.isRecordOfFiles)
     }
 
-    /// Returns the newest intact snapshot and the last zxid that can be replayed on top of it.
-    private func intactPrefix(
-        _ snapshots: [SnapshotName], _ logs: [Zxid], _ loader: inout DataLoader<D>, _ epochBoundaries: EpochBoundaries,
+    /// Loads the newest intact snapshot and the transactions that can be replayed on top of it, without changing a file.
+    ///
+    /// - Returns: the snapshot, the last zxid, and the time of that transaction if the snapshot ends with it; `nil` if
+    ///   no snapshot is intact.
+    func intactPrefix(
+        into target: inout some RecoveryTarget, _ loader: inout DataLoader<D>, _ epochBoundaries: EpochBoundaries,
         _ volume: inout Volume<D>
-    ) throws(StorageError)
-        -> (base: SnapshotName?, end: Zxid)
-    {
-        var (nothing, recovered) = (NoTarget(), Recovered())
-        let base = try? loader.loadSnapshot(snapshots, into: &nothing, &recovered, &volume)
+    ) throws(StorageError) -> (base: SnapshotName, end: Zxid, snapshotTime: WallTime?)? {
+        let (snapshots, logs) = (try directory.snapshotFiles(&volume), try directory.logFiles(&volume))
+        var recovered = Recovered()
+        // The loader remembers an error that is not damage.
+        let base = try? loader.loadSnapshot(snapshots, into: &target, &recovered, &volume)
         if let unreadable = loader.unreadable { throw unreadable }
-        guard let base else { return (nil, .zero) }
+        guard let base else { return nil }
         var replay = LogReplay<D>(directory, files: logs, base: base.zxid, limit: options.maximumEntryBytes)
         replay.epochBoundaries = epochBoundaries
         do throws(StorageError) {
-            try replay.run(confirmed: nil, &volume) { _ in }
+            try replay.run(confirmed: nil, &volume) { target.replay(run: $0) }
         } catch {
             guard error.isDamage else { throw error }
         }
-        return (base, replay.end)
+        return (base, replay.end, replay.end == base.zxid ? replay.baseTime : nil)
     }
 
     /// Truncates a log after the transaction `end`, having first saved a copy with the damaged files.

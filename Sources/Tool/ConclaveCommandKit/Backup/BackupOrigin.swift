@@ -30,6 +30,7 @@ package struct BackupOrigin {
             }
             secureAddress = configuration.secureEndpoint.flatMap { Self.address($0.host, $0.port) }
         }
+        if logs == nil { logs = try LiveDataReader.recordedLogDirectory(of: data, on: disk) }
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs ?? data, disk: BackupDisk())
         try files.open()
         // Refuse a directory without logs, because a backup of only its snapshots would wrongly appear up to date.

@@ -1,6 +1,7 @@
 import ConclaveArguments
 import ConclaveCore
 import ConclaveServer
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveSystem
 
@@ -11,10 +12,17 @@ package enum DataTool: ToolCommand {
     static let whileRunning = OptionSpecification(
         "--while-running", help: "record a decision while the server runs, as in a container; then restart it")
 
+    static let dryRun = OptionSpecification(
+        "--dry-run", short: "-n", help: "show what recover would do, and record nothing")
+    private static let recoverOptions = [NumberOptions.ids, NumberOptions.margin, NumberOptions.above, dryRun]
+
     package static let specification = CommandSpecification(
         "data", summary: "inspect a data directory, and record recovery decisions", usage: "ACTION SERVER [OPTIONS]",
         actions: [
             .init("show", "SERVER", arguments: 1...1, help: "print the cluster id, the last zxid and its time"),
+            .init(
+                Decision.recover.rawValue, "SERVER", arguments: 1...1,
+                help: "after the loss of a majority, go on with this member's data; the other members fetch it"),
             .init(
                 Decision.continueAlone.rawValue, "SERVER", arguments: 1...1,
                 help: "continue with this member as the only server; its history replaces the ensemble's"),
@@ -27,40 +35,92 @@ package enum DataTool: ToolCommand {
             .init("cancel", "SERVER", arguments: 1...1, help: "withdraw the decisions that have not taken effect yet"),
         ],
         details: """
-            SERVER is the server's data directory or its configuration file. Stop the server, make the decision, and \
-            start the server: a decision takes effect once, at the next start. No decision deletes a snapshot or a log.
+            For example, after two of three servers have lost their volumes, stop the third and run \
+            'conclave data recover /var/lib/conclave' there. Then start all three with their usual configuration.
 
-            Before you choose between servers, compare what 'conclave data show' prints for each of them.
+            SERVER is the server's data directory or its configuration file. Stop the server, make the decision, and \
+            start the server: a decision takes effect once, at the next start that succeeds, and only for the history \
+            for which it was made. No decision deletes a snapshot or a log, and new fencing tokens exceed the old ones.
+
+            Before you choose between servers, compare what 'conclave data show' prints for each of them. The options \
+            --ids, --margin, --above and --dry-run belong to recover, and mean what they mean for 'conclave restore'.
             """,
-        options: [logDirectory, whileRunning],
+        options: [logDirectory, whileRunning] + recoverOptions,
         statuses: [(ExitCode.failed, "the directory cannot be used, or its server is running")])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
+        let decision = Decision(rawValue: arguments.action)
+        if decision != .recover, let option = recoverOptions.first(where: arguments.has) {
+            throw UsageError("\(option.name) belongs to 'conclave data recover'")
+        }
+        let numbers = try NumberOptions(arguments, isDry: arguments.has(dryRun))
         let (data, logs) = try directories(arguments, context)
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs, disk: FileDisk())
-        var decisions = PendingDecisions(dataDirectory: data, logDirectory: logs, disk: FileDisk())
-        var rows = [["data directory", data.visible()]] + DataSummary.rows(&files, try decisions.history())
-        if let decision = Decision(rawValue: arguments.action) {
-            if !arguments.has(whileRunning) { try refuseRunningServer(in: data) }
-            guard !Set(try decisions.all() + [decision]).isSuperset(of: [.giveUp, .continueAlone]) else {
-                throw ToolFailure("give-up and continue-alone exclude each other; run 'conclave data cancel' first")
+        var decisions = PendingDecisions(dataDirectory: data, disk: FileDisk())
+        var rows = [["data directory", data.visible()]] + (logs == data ? [] : [["log directory", logs.visible()]])
+        rows += DataSummary.rows(&files, try decisions.history())
+        if let decision {
+            if !arguments.has(whileRunning), !arguments.has(dryRun) { try refuseRunningServer(in: data, logs) }
+            var terms = DecisionTerms()
+            (terms.idPaths, terms.margin, terms.above) = (numbers.idPaths, numbers.margin, numbers.above)
+            if decision == .recover { rows += try preview(terms, numbers, data, logs) }
+            if decision == .continueAlone, rows.contains(where: DataSummary.reportsDamage),
+                try !decisions.all().contains(where: { $0.decision == .acceptLoss })
+            {
+                throw ToolFailure(
+                    Columns.table(rows).joined(separator: "\n")
+                        + "\nthese files are corrupt or incomplete, so choose another "
+                        + "member; or, to go on with their intact part, run accept-loss first; nothing was written")
             }
-            try decisions.record(decision)
+            if !arguments.has(dryRun) {
+                try decisions.record(decision, terms)
+                // If root records the decision, the server's user must still be able to read it.
+                FileDisk().giveToOwnerOfFolder(PathText.join(data, decision.fileName))
+            }
         } else if arguments.action == "cancel" {
-            for decision in Decision.allCases { try decisions.cancel(decision) }
+            try decisions.cancel()
         }
-        let effects = try decisions.all().map { "\($0.rawValue): \(effect(of: $0))" }
+        var effects = try decisions.all().map { pending in
+            "\(pending.decision.rawValue): "
+                + (pending.objection.map { "the server drops this decision, because it \($0)" }
+                    ?? effect(of: pending.decision))
+        }
+        if try decisions.isInterrupted() {
+            effects.append("the server completes a decision that a crash has interrupted")
+        }
         rows += (effects.isEmpty ? ["no decision is pending"] : effects).map { ["at the next start", $0] }
+        if let decision { rows.append(["may be lost", loss(by: decision)]) }
         for line in Columns.table(rows) { context.console.line(line) }
         return ExitCode.success
     }
 
     private static func effect(of decision: Decision) -> String {
         switch decision {
+        case .recover:
+            "the server begins a new history, and the other members fetch it; start all with their usual configuration, "
+                + "once a session timeout has passed since the ensemble last served"
         case .continueAlone: "the server begins a new history; stop the other members and remove them from its list"
         case .giveUp: "the server moves its files to version-2/\(FileName.replaced) and starts empty"
         case .acceptLoss: "the server goes on with the intact part of its files"
         }
+    }
+
+    private static func loss(by decision: Decision) -> String {
+        switch decision {
+        case .recover, .continueAlone: "every acknowledged write after this server's last zxid"
+        case .giveUp: "every write that no other server has; the files stay on disk"
+        case .acceptLoss: "every acknowledged write that the next leader lacks"
+        }
+    }
+
+    /// Rewrites the server's tree in memory as its next start will, and reports the result.
+    private static func preview(_ terms: DecisionTerms, _ numbers: NumberOptions, _ data: String, _ logs: String) throws
+        -> [[String]]
+    {
+        var files = StoppedDirectory(disk: FileDisk(), dataDirectory: data, logDirectory: logs)
+        let report = try SurvivingCopy.preview(&files, terms, at: SystemClock.wallTime())
+        try numbers.checkCounters(report, in: "this copy")
+        return numbers.rows(report, in: "this copy")
     }
 
     private static func directories(_ arguments: Arguments, _ context: ToolContext) throws -> (String, logs: String) {
@@ -71,7 +131,8 @@ package enum DataTool: ToolCommand {
         }
         guard try !disk.exists(path + "/.") else {
             try checkDataDirectory(path)
-            return (path, arguments.text(logDirectory) ?? path)
+            let recorded = try LiveDataReader.recordedLogDirectory(of: path, on: disk)
+            return (path, arguments.text(logDirectory) ?? recorded ?? path)
         }
         let source = ConfigurationSource(
             file: path, environment: context.environment, hostName: HostFacts.current.hostName)
@@ -101,15 +162,19 @@ package enum DataTool: ToolCommand {
 
     /// Throws if a server is running on the directory. A decision recorded now could take effect at an unplanned
     /// restart, months later.
-    private static func refuseRunningServer(in directory: String) throws {
+    private static func refuseRunningServer(in directory: String, _ logs: String) throws {
         var disk = FileDisk()
+        let advice = "stop it first, or pass \(whileRunning.name) and restart it"
+        // Apache's server takes no lock, but it keeps its newest log open.
+        let folder = PathText.join(logs, FileName.versionDirectory)
+        if let process = disk.process(writingIn: folder, where: { FileName.logZxid($0) != nil }) {
+            throw ToolFailure("a server is running on \(directory.visible()) (process \(process)); \(advice)")
+        }
         // Do not create the lock file if it is missing. If root created it, the server's user could not open it.
         guard try disk.exists(PathText.join(directory, DirectoryLock.fileName)) else { return }
         do throws(DirectoryLock.Failure) { _ = try DirectoryLock(directory) } catch {
             guard case .inUse = error else { throw ToolFailure("\(error)") }
-            throw ToolFailure(
-                "a server is running on \(directory.visible()); stop it first, or pass \(whileRunning.name) and restart it"
-            )
+            throw ToolFailure("a server is running on \(directory.visible()); \(advice)")
         }
     }
 }

@@ -14,16 +14,6 @@ package enum RestoreTool: ToolCommand {
     static let servers = OptionSpecification(
         "--servers", value: "COUNT|IDS",
         help: "restore an ensemble into DIRECTORY/1 to DIRECTORY/COUNT, or with ids such as 1,2,5")
-    static let ids = OptionSpecification(
-        "--ids", value: "PATH", repeats: true,
-        help: "do not roll back the id counters at and below PATH; \"none\" rolls back all counters"
-    )
-    static let margin = OptionSpecification(
-        "--margin", value: "COUNT",
-        help:
-            "sequence numbers to skip, to cover those issued after the backup (default: \(RestoreOptions().margin))"
-    )
-    static let above = OptionSpecification("--above", value: "TOKEN", help: "make new fencing tokens exceed TOKEN too")
     static let unconfirmed = OptionSpecification(
         "--unconfirmed", help: "also restore transactions that are not known to be committed")
     static let skipDamage = OptionSpecification(
@@ -47,17 +37,17 @@ package enum RestoreTool: ToolCommand {
             one session timeout before you start the new ones.
             """,
         options: [
-            to, servers, ids, margin, above, unconfirmed, skipDamage, BackupTool.ignoreDigests, readOnly, dryRun,
+            to, servers, NumberOptions.ids, NumberOptions.margin, NumberOptions.above, unconfirmed, skipDamage,
+            BackupTool.ignoreDigests, readOnly, dryRun,
         ],
         arguments: 2...2, offers: .directories)
 
     private static let serverLimit = 255
-    /// The maximum number of paths listed in one row of the report. A dry run lists all.
-    private static let pathLimit = 10
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         guard !arguments.positional.contains("") else { throw UsageError("the name of a folder is empty") }
-        let (path, order, targets) = (arguments.positional[0], try order(arguments), try targets(arguments))
+        let numbers = try NumberOptions(arguments, isDry: arguments.has(dryRun))
+        let (path, order, targets) = (arguments.positional[0], try order(arguments, numbers), try targets(arguments))
         let (catalog, isDry) = (try Backup.catalog(at: path), arguments.has(dryRun))
         let hasUnconfirmed = !order.takesUnconfirmed && catalog.ranges.contains { $0.committed < $0.end }
         var restore = Restore(from: path, to: targets)
@@ -69,14 +59,18 @@ package enum RestoreTool: ToolCommand {
         let report: RestoreReport
         do {
             report = try restore.run(order) { report in
-                try checkCounters(report, order, isDecided: arguments.has(ids) || isDry)
+                try numbers.checkCounters(report, in: "the backup")
                 return !isDry
             }
         } catch let error as StorageError where error.code == .gap {
             let hint = hasUnconfirmed ? ["--unconfirmed also restores possibly uncommitted transactions"] : []
             throw ToolFailure((["\(error)"] + RestorePointText.lines(catalog) + hint).joined(separator: "\n"))
         }
-        var rows = rows(report, limit: isDry ? .max : pathLimit)
+        var rows = [
+            ["moment", "\(report.moment), \(DateText.precise(report.timeMilliseconds))"],
+            ["digest then", "\(report.digest)"],
+        ]
+        rows += numbers.rows(report, in: "the backup") + report.damage.map { ["passed over", "\($0)"] }
         if order.moment == .latest, let end = catalog.parts.last?.end, end > report.moment {
             rows.append(["left out", "transactions through \(end), which may be committed (--unconfirmed)"])
         }
@@ -93,64 +87,11 @@ package enum RestoreTool: ToolCommand {
         return ExitCode.success
     }
 
-    /// Requires the user to say which counters generate ids. An ordinary counter, such as a stock level, must be rolled
-    /// back and an id counter must not, but their nodes look the same.
-    private static func checkCounters(_ report: RestoreReport, _ order: RestoreOptions, isDecided: Bool)
-        throws(ToolFailure)
-    {
-        guard isDecided || report.otherCounters.isEmpty else {
-            throw ToolFailure(
-                "these nodes look like counters: \(text(report.otherCounters, limit: pathLimit))\n"
-                    + "name those that give out ids with --ids PATH, or pass --ids none; nothing was written")
-        }
-        let found = Set((report.raisedCounters + report.notAdded).flatMap { sequence(first: $0, next: \.parent) })
-        for path in order.idPaths where !found.contains(path) {
-            throw ToolFailure("--ids \(path): the backup has no counter there; nothing was written")
-        }
-    }
-
-    private static func rows(_ report: RestoreReport, limit: Int) -> [[String]] {
-        let lists = [
-            ("ids move on", report.raisedCounters), ("counters go back", report.otherCounters),
-            ("made for their numbers", report.added), ("numbers start anew", report.notAdded),
-            ("numbers used up", report.exhausted),
-        ]
-        var rows = [
-            ["moment", "\(report.moment), \(DateText.precise(report.timeMilliseconds))"],
-            ["digest then", "\(report.digest)"], ["nodes", report.nodes.grouped],
-            [
-                "sessions ended",
-                "\(report.endedSessions.grouped) (ephemeral nodes: \(report.removedEphemerals.grouped))",
-            ],
-            ["tokens", "above \(report.zxid.rawValue) (\(report.zxid))"],
-            ["sequence numbers", "\(Int(report.record.margin).grouped) above the highest in the backup"],
-        ]
-        for (name, paths) in lists where !paths.isEmpty { rows.append([name, text(paths, limit: limit)]) }
-        return rows + report.damage.map { ["passed over", "\($0)"] }
-    }
-
-    private static func text(_ paths: [NodePath], limit: Int) -> String {
-        paths.prefix(limit).map { $0.text.visible() }.joined(separator: ", ")
-            + (paths.count > limit ? " and \(paths.count - limit) more (--dry-run names all)" : "")
-    }
-
-    private static func order(_ arguments: Arguments) throws(UsageError) -> RestoreOptions {
+    private static func order(_ arguments: Arguments, _ numbers: NumberOptions) throws(UsageError) -> RestoreOptions {
         var order = RestoreOptions(
             to: try RestorePointText.parse(arguments.text(to) ?? "latest", now: SystemClock.wallTime()))
         (order.takesUnconfirmed, order.skipsDamage) = (arguments.has(unconfirmed), arguments.has(skipDamage))
-        if let count = try arguments.integer(margin, in: 1...1_000_000_000) { order.margin = Int64(count) }
-        if let text = arguments.text(above) {
-            guard let zxid = RestorePointText.zxid(text) else {
-                throw UsageError("--above must be a token or a zxid, not \"\(text)\"")
-            }
-            order.above = zxid
-        }
-        order.idPaths = arguments.texts(ids).filter { $0 != "none" }.map { NodePath($0) }
-        for path in order.idPaths {
-            if let violation = path.violation {
-                throw UsageError("--ids \"\(path)\" is not a valid path: \(violation)")
-            }
-        }
+        (order.margin, order.above, order.idPaths) = (numbers.margin, numbers.above, numbers.idPaths)
         return order
     }
 
@@ -164,7 +105,8 @@ package enum RestoreTool: ToolCommand {
                 "--servers must be a number from 1 to \(serverLimit), or ids such as 1,2,5, not \"\(text)\"")
         }
         return numbers.map {
-            RestoredDirectory(directory + (directory.hasSuffix("/") ? "" : "/") + "\($0)", serverID: $0)
+            RestoredDirectory(
+                directory + (directory.hasSuffix("/") ? "" : "/") + "\($0)", serverID: $0, voters: numbers)
         }
     }
 }

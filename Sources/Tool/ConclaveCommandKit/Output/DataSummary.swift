@@ -10,6 +10,9 @@ enum DataSummary {
     static func rows(_ files: inout LiveDataReader<FileDisk>, _ history: HistoryRecord?) -> [[String]] {
         var rows = [["cluster id", history?.claim.settledID?.description ?? "none"]]
         if let parent = history?.ancestors.last { rows.append(["replaces", "\(parent)"]) }
+        if history?.fork?.awaitsQuorum == true {
+            rows.append(["recovered", "this server waits for the other members"])
+        }
         if let successor = history?.successor { rows.append(["replaced by", "\(successor), so this copy is stale"]) }
         defer { files.close() }
         do throws(StorageError) {
@@ -19,6 +22,9 @@ enum DataSummary {
             return rows + [["last zxid", "unknown: \(error)"]]
         }
     }
+
+    /// Whether a row says that the files are corrupt or incomplete.
+    static func reportsDamage(_ row: [String]) -> Bool { row.first == "corrupt" || row.first == "missing" }
 
     private static func end(of files: inout LiveDataReader<FileDisk>) throws(StorageError) -> [[String]] {
         guard files.hasLogs || !files.snapshots.isEmpty else { return [["last zxid", "none: the directory is empty"]] }

@@ -49,11 +49,14 @@ package enum ConnectionOptions {
         options.pingsOften = true
         options.sessionTimeout = try arguments.duration(sessionTimeout) ?? .seconds(10)
         options.connectTimeout = try arguments.duration(connectTimeout) ?? .seconds(5)
-        let credentials = (context.environment["CONCLAVE_AUTH"].map { [$0] } ?? []) + arguments.texts(auth)
-        for text in credentials {
+        let credentials =
+            (context.environment["CONCLAVE_AUTH"].map { [(origin: "CONCLAVE_AUTH", text: $0)] } ?? [])
+            + arguments.texts(auth).map { (origin: auth.name, text: $0) }
+        for (origin, text) in credentials {
             guard let colon = text.firstIndex(of: ":") else {
                 // The error does not quote the value, which may be a password that was typed without its scheme.
-                throw UsageError("\(auth.name) must look like SCHEME:CREDENTIAL")
+                throw UsageError(
+                    "\(origin) must look like SCHEME:CREDENTIAL" + (text.isEmpty ? ", but it is empty" : ""))
             }
             let secret = Array(text[text.index(after: colon)...].utf8)
             options.credentials.append(Credential(scheme: String(text[..<colon]), secret: secret))

@@ -9,7 +9,7 @@ import Testing
 /// ``Healing`` alone, with a hole of two entries and ten bytes.
 struct LogRepairTests {
     let zxids = [Zxid(rawValue: 2), Zxid(rawValue: 3)]
-    var healing = Healing(acceptLossCommand: "touch consent")
+    var healing = Healing()
 
     init() {
         let hole = LogHole(file: Zxid(rawValue: 1), bytes: 20..<30, zxids: zxids)
@@ -39,7 +39,7 @@ struct LogRepairTests {
             let now = healing.nextDeadline
             switch healing.tick(now: now) {
             case .ask(zxids): questions.append(now.milliseconds(since: .start))
-            case .alert(let text) where text.hasSuffix("touch consent"): alerts.append(now.milliseconds(since: .start))
+            case .alert: alerts.append(now.milliseconds(since: .start))
             default: Issue.record("nothing is due at the deadline")
             }
         }

@@ -2,6 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
@@ -42,6 +43,19 @@ final class OperatedServer {
 
     var list: [ServerID] { if case .member(let list) = manner { list } else { [id] } }
 
+    /// The ensemble in this server's configuration file, or `nil` if it runs standalone.
+    private var configuration: EnsembleConfiguration? {
+        guard case .member(let list) = manner else { return nil }
+        let members = list.map {
+            EnsembleMember(
+                id: $0, addresses: [.init(host: "s\($0)", quorumPort: 1, electionPort: 2)], role: .participant)
+        }
+        guard let configuration = try? EnsembleConfiguration(members: members) else {
+            preconditionFailure("\(list) is no list of servers")
+        }
+        return configuration
+    }
+
     /// To be called when the machine has taken an event. Reading through the optional each time copies all of it.
     func refresh() { (nextDeadline, isServing) = replica?.glance() ?? (.distantFuture, false) }
 
@@ -61,30 +75,33 @@ final class OperatedServer {
     func start(_ settings: OperatorRun.Settings, seed: UInt64, at moment: Moment) throws(StorageError) {
         var storage = StorageOptions()
         (storage.preallocateBytes, storage.snapshotEvery, storage.seed) = (1_024, settings.snapshotEvery, seed)
-        var decisions = PendingDecisions(dataDirectory: "/data", logDirectory: "/data", disk: restingDisk)
-        said += try decisions.carryOut(hasOtherVoters: list != [id], seed: seed).map { ServerEvent(.warning, $0) }
-        restingDisk = decisions.disk
-        var recovery = Recovery(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var (tree, server) = (TreeOptions(), ServerOptions())
         tree.digestEnabled = settings.planted != .servesWrongDigest
         (server.digestEnabled, server.tickMilliseconds) = (tree.digestEnabled, OperatorRun.tickMilliseconds)
         (server.serverID, server.turnNanoseconds) = (UInt8(id.rawValue), nil)
         var loader = TreeLoader(options: tree, keepingRecent: settings.commitLogCount + 1)
-        let store: Store<SimulatedDisk>
+        let files = StoppedDirectory(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var found = MemberData()
-        switch manner {
-        case .member(let list):
-            (store, found) = try recovery.open(member: id.rawValue, into: &loader)
-            if list == [id] { try recovery.checkMayVoteAlone(with: found) }
-        case .alone: (store, found) = try recovery.openStandalone(into: &loader)
-        case .aloneAsEarlierRelease: (store, found.recovered) = try recovery.open(into: &loader)
+        let (store, loaded): (Store<SimulatedDisk>, DataTree)
+        if case .aloneAsEarlierRelease = manner {
+            var recovery = files.recovery
+            (store, found.recovered) = try recovery.open(into: &loader)
+            loaded = loader.tree
+        } else {
+            let plan = StartPlan(member: configuration.map { .init(id, of: $0) }, at: moment.wall)
+            var opener = DataOpener(plan, files, loader: loader, seed: seed)
+            defer {
+                said += opener.warnings.map { ServerEvent(.warning, $0) }
+                restingDisk = opener.disk
+            }
+            let opened = try opener.open()
+            (store, found, loader, loaded) = (opened.store, opened.found, opened.loader, opened.tree)
         }
-        found.history.hadWrongDigest = !loader.digestMismatches.isEmpty
         if settings.planted == .forgetsClusterID || settings.planted == .keepsNothing {
             found.history.record?.claim = .unnamed
         }
         var replica = machine(
-            ServerMachine(options: server, tree: loader.tree, commandWords: [], at: moment), found,
+            ServerMachine(options: server, tree: loaded, commandWords: [], at: moment), found,
             loader.recent.map { Proposal($0) }, settings, moment.now)
         if case .aloneAsEarlierRelease = manner {} else { replica.assess(found) }
         performer = StoragePerformer(store, for: replica)
@@ -98,7 +115,7 @@ final class OperatedServer {
     ) -> ReplicaMachine {
         var rules = StorageRules()
         rules.snapshotsInProportion = false
-        guard case .member(let list) = manner else {
+        guard let configuration else {
             return ReplicaMachine(alone: server, rules: rules, replayed: found.recovered.replayed, now: now)
         }
         var options = EnsembleOptions(myID: id)
@@ -106,13 +123,6 @@ final class OperatedServer {
         (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (1_600, 20)
         options.snapshotSizeFactor = settings.snapshotSizeFactor
         options.settings = MemberSettings(options, server.options)
-        let members = list.map {
-            EnsembleMember(
-                id: $0, addresses: [.init(host: "s\($0)", quorumPort: 1, electionPort: 2)], role: .participant)
-        }
-        guard let configuration = try? EnsembleConfiguration(members: members) else {
-            preconditionFailure("\(list) is no list of servers")
-        }
         return ReplicaMachine(
             options: options, configuration: configuration, role: .participant, standaloneEnabled: false,
             server: server,

@@ -61,7 +61,7 @@ extension ReplicaServer {
         case .saveAcceptedEpoch, .saveCurrentEpoch:
             if case .saveCurrentEpoch = step { adopted = lastLogged }
             if planted == .syncsInSeries, replica?.phase == .leading { mischief.heldPackets = [] }
-        case .reload, .beginHealing, .fillHoles, .saveHistory: break
+        case .reload, .beginHealing, .fillHoles, .leaveHistory, .saveHistory: break
         }
     }
 

@@ -99,7 +99,7 @@ extension StorageRequest {
         case .append(let batch): batch.reduce(0) { $0 + $1.body.count }
         case .snapshot(.write(let bytes), _), .receivedSnapshot(.write(let bytes), _): bytes.count
         case .snapshot(.check, _): 16_384
-        case .snapshot, .receivedSnapshot, .reload, .beginHealing, .fillHoles, .findEntries: 512
+        case .snapshot, .receivedSnapshot, .reload, .beginHealing, .fillHoles, .leaveHistory, .findEntries: 512
         case .saveAcceptedEpoch, .saveCurrentEpoch, .saveHistory, .noteCommitted: 16
         case .readHistory, .purge, .rollLog, .close: 0
         }

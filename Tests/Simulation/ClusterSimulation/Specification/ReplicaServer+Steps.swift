@@ -35,7 +35,7 @@ extension ReplicaServer {
         case .saveCurrentEpoch(let epoch, _): world.tap(.ordered(.currentEpoch(epoch)))
         case .reload(let zxid): world.tap(.ordered(.cut(behind: zxid)))
         case .replaceHistory: world.tap(.ordered(.snapshot(through: replica?.tree.lastProcessed ?? .zero)))
-        case .beginHealing, .fillHoles, .saveHistory: break
+        case .beginHealing, .fillHoles, .leaveHistory, .saveHistory: break
         }
     }
 

@@ -1,0 +1,97 @@
+import ConclaveCore
+import ConclaveStorage
+import ConclaveWire
+
+/// Tells the operator of a member without a leader what to do. It advises giving up a copy only while a connected
+/// server has another one.
+struct RecoveryAdvice {
+    /// Another voter that is connected now.
+    struct Peer {
+        let server: ServerID
+        let greeting: HistorySummary
+        /// Whether the voter leads or follows.
+        let hasLeader: Bool
+    }
+
+    private static let page = "See docs/Recovery.md"
+
+    let own: HistorySummary
+    let peers: [Peer]
+    let stored: StoredHistory
+
+    private var giveUpHere: String { "stop this server, run this command and start it: \(stored.command(.giveUp))" }
+    private var recoverHere: String { "stop this server, run this command and start it: \(stored.command(.recover))" }
+
+    /// The advice for a server that has lost data and finds no leader.
+    var afterLoss: String {
+        let start = "Start the servers that are down. If their data is gone for good, acknowledged writes may be lost. "
+        let newest = peers.filter { $0.greeting.hasData }.max { $1.greeting.isNewer(than: $0.greeting) }
+        if let newest, !own.isNewer(than: newest.greeting), let last = newest.greeting.copy.last {
+            return start + "Of the servers that answer, server \(newest.server) has the newest data (\(last)). "
+                + "To go on with it, run 'conclave data recover' on server \(newest.server) and restart it. \(Self.page)"
+        }
+        guard own.hasData else {
+            return start + "No server that answers has any data, so restore a backup (docs/Recovery.md). To begin with "
+                + "an empty tree instead, stop this server, run this command and start it: "
+                + stored.command(.acceptLoss)
+        }
+        return start + "No server that answers has newer data than this one (docs/Recovery.md). To go on with the "
+            + "intact part of its files, \(recoverHere)"
+    }
+
+    /// The advice for a server whose history differs from that of other voters.
+    /// - Parameter successor: the history that has replaced this server's, if any.
+    func onMismatch(successor: ClusterID?) -> String? {
+        let rivals = peers.filter { $0.greeting.id != nil && $0.greeting.id != own.id && $0.greeting.hasData }
+        let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
+        guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id
+        else {
+            return successor.map {
+                "history \($0) has replaced its history, and no server that answers has that one. Start the servers "
+                    + "that are down (docs/Recovery.md). If that history is gone for good, choose the server with the "
+                    + "newest data. If that is this one, \(recoverHere)"
+            }
+        }
+        let sides =
+            "its history is \(ownID) (\(own.lastText)), and server \(rival.server) has history \(id) "
+            + "(\(rival.greeting.lastText)). "
+        if let fork = rival.greeting.fork, own.hasWrites(after: fork), !rival.hasLeader {
+            return sides
+                + "Server \(rival.server) was recovered from a copy that lacks this server's newest writes, so "
+                + "this server does not follow it (docs/Recovery.md). To keep those writes, \(recoverHere)"
+        }
+        if let fork = own.fork, fork.awaitsQuorum, rival.greeting.hasWrites(after: fork), !rival.hasLeader {
+            return sides
+                + "Server \(rival.server) has newer writes than the copy from which this server was recovered. "
+                + "To keep them, run 'conclave data recover' on server \(rival.server) and restart it. \(Self.page)"
+        }
+        if own.ancestors.contains(id) || !rival.hasLeader && successor != id && own.isNewer(than: rival.greeting) {
+            return sides + "This server has the newer history. Start the servers that are down. To keep this history, "
+                + "run 'conclave data give-up' on each server that has \(id). \(Self.page)"
+        }
+        let state =
+            if let fork = rival.greeting.fork, own.hasWrites(after: fork) {
+                "That history was recovered from a copy that lacks this server's newest writes, so this server does not follow it"
+            } else if successor == id {
+                "That history has replaced this one, so this copy is stale. Give all servers the same list"
+            } else {
+                rival.hasLeader ? "That history has a leader" : "Start the servers that are down"
+            }
+        return sides + "\(state). If this server has the data that you need, see docs/Recovery.md. To join \(id) "
+            + "instead, \(giveUpHere)"
+    }
+}
+
+extension HistorySummary {
+    fileprivate var hasData: Bool { copy.last.map { $0.zxid > .zero } ?? (id != nil) }
+    fileprivate var lastText: String { copy.last?.description ?? "last zxid unknown" }
+
+    /// Compares copies of one history by their last zxids, and copies of two histories by the times of their last writes.
+    fileprivate func isNewer(than other: HistorySummary) -> Bool {
+        guard let last = copy.last, let theirs = other.copy.last else { return false }
+        guard copy.id != other.copy.id, let time = last.time, let otherTime = theirs.time else {
+            return last.zxid > theirs.zxid
+        }
+        return time.milliseconds > otherTime.milliseconds
+    }
+}

@@ -1,0 +1,261 @@
+import ConclaveBackup
+import ConclaveCore
+import ConclaveReplica
+import ConclaveStorage
+import ConclaveTree
+import ConclaveWire
+
+/// Opens a server's data directory: carries out the operator's decisions, recovers the files, and refuses data that
+/// does not fit the configuration.
+///
+/// A decision is all or nothing. Every reason to refuse the start is checked before the decision changes a file, and
+/// the decision is reported as soon as it has taken effect. After a crash, the next start completes or repeats it.
+package struct DataOpener<D: Disk> {
+    /// The data with which a server starts.
+    package struct Opened {
+        package var store: Store<D>
+        package var found: MemberData
+        package var loader: TreeLoader
+        /// The tree from which the server continues.
+        package var tree: DataTree
+    }
+
+    private let plan: StartPlan
+    private let emptyLoader: TreeLoader
+    private var files: StoppedDirectory<D>
+    private var random: SeededRandom
+    /// What the operator must be told, even if the start fails.
+    package private(set) var warnings: [String] = []
+
+    /// - Parameter loader: an empty loader, from which the tree is built.
+    package init(_ plan: StartPlan, _ files: StoppedDirectory<D>, loader: TreeLoader, seed: UInt64) {
+        self.plan = plan
+        self.files = files
+        emptyLoader = loader
+        random = SeededRandom(seed: seed)
+    }
+
+    /// The disk as a failed start has left it.
+    package var disk: D { files.disk }
+
+    /// - Throws: the reason why the server must not start.
+    package mutating func open() throws(StorageError) -> Opened {
+        if try files.prepare() { warnings.append("this server has completed a decision that a crash had interrupted") }
+        try files.checkLogs()
+        let decisions = try takeDecisions()
+        if decisions.keys.contains(.continueAlone), plan.hasOtherVoters { throw try otherVotersAreListed() }
+        if case let terms?? = decisions[.recover] {
+            try recover(terms)
+        } else if decisions.keys.contains(.giveUp) {
+            try giveUp()
+        } else if decisions.keys.contains(.acceptLoss) {
+            try prepareLoss(leavesEnsemble: decisions.keys.contains(.continueAlone))
+        }
+        try noteRestore()
+        let leavesEnsemble = decisions.keys.contains(.continueAlone) ? try ensembleRecord() != nil : false
+        var opened = try load(leavesEnsemble: leavesEnsemble)
+        do throws(StorageError) {
+            try withFiles(of: &opened) { opener, opened throws(StorageError) in
+                try opener.finish(&opened, Set(decisions.keys), leavesEnsemble: leavesEnsemble)
+            }
+        } catch {
+            opened.store.closeFiles()
+            disk(of: opened)
+            throw error
+        }
+        return opened
+    }
+
+    // MARK: Decisions
+
+    /// Returns the decisions that apply to this history, and removes the others.
+    private mutating func takeDecisions() throws(StorageError) -> [Decision: DecisionTerms?] {
+        var decisions: [Decision: DecisionTerms?] = [:]
+        for pending in try files.pendingDecisions() {
+            let rival = Decision.allCases.first { decisions.keys.contains($0) && $0.excludes(pending.decision) }
+            if let objection = pending.objection ?? rival.map({ "contradicts the decision \($0.rawValue)" }) {
+                try files.remove(pending.decision)
+                warnings.append("the decision \(pending.decision.rawValue) is dropped, because it \(objection)")
+            } else {
+                decisions[pending.decision] = .some(pending.terms)
+            }
+        }
+        return decisions
+    }
+
+    /// Members stop serving when they learn that a new history has replaced theirs, so a server must not begin one
+    /// while it is still configured as a member.
+    private mutating func otherVotersAreListed() throws(StorageError) -> StorageError {
+        StorageError(
+            .layout, "this server is to continue alone, but its configuration lists other voters",
+            advice: "Remove their server.N lines; or, to stay a member, run: " + (try files.history().cancelCommand))
+    }
+
+    private mutating func giveUp() throws(StorageError) {
+        // The mark also shows that the disk has room for the empty files that follow.
+        try remember(mustSkip: false)
+        var warning: String?
+        defer { if let warning { warnings.append(warning) } }
+        try files.setAside(awaitsHistory: plan.hasOtherVoters) {
+            warning = "this server has given up its data; the files are now in \($0)"
+        }
+    }
+
+    /// Checks that the server can start once it has dropped its damaged files, which ``Recovery`` then does.
+    private mutating func prepareLoss(leavesEnsemble: Bool) throws(StorageError) {
+        var loader = emptyLoader
+        let intact = try files.loadIntactPart(into: &loader)
+        try StartPlan.refuse(loader.problems)
+        if !leavesEnsemble, !intact.recovered.isBlank { try plan.checkVoters(of: intact, loader.tree) }
+        try remember(mustSkip: true)
+    }
+
+    /// Begins a new history with the intact part of this server's files, changed as a restore would change it.
+    private mutating func recover(_ terms: DecisionTerms) throws(StorageError) {
+        let copy = try SurvivingCopy(&files, loader: emptyLoader)
+        try plan.checkVoters(of: copy.found, copy.tree)
+        try remember(mustSkip: false)
+        let (snapshot, report) = copy.rewrite(terms, at: plan.time)
+        let id = ClusterID(random: random.next())
+        let record = copy.successor(id, at: report.zxid, hasOtherVoters: plan.hasOtherVoters)
+        var warning: String?
+        defer { if let warning { warnings.append(warning) } }
+        try files.replace(with: snapshot, record) { [last = copy.last] in
+            warning =
+                "this server was recovered, and begins history \(id) with its data (\(last)); later writes are lost, "
+                + "all sessions have ended, and fencing tokens lie above \(report.zxid.rawValue); its old files are in \($0)"
+        }
+        try files.remove(.acceptLoss)
+    }
+
+    /// Stores the highest epoch that the files know, before a decision removes any of them.
+    private mutating func remember(mustSkip: Bool) throws(StorageError) {
+        var mark = try files.history().mark
+        (mark.highest, mark.mustSkip) = (try files.highestEpoch(), mark.mustSkip || mustSkip)
+        try files.save(mark)
+    }
+
+    /// The history record, if it describes the present files and these belong to an ensemble.
+    private mutating func ensembleRecord() throws(StorageError) -> HistoryRecord? {
+        let record = try files.history().record?.asFound(inEpoch: try files.currentEpoch())
+        return record?.deployment == .ensemble ? record : nil
+    }
+
+    // MARK: Loading
+
+    private mutating func load(leavesEnsemble: Bool) throws(StorageError) -> Opened {
+        var (loader, recovery) = (emptyLoader, files.recovery)
+        do throws(StorageError) {
+            let (store, found) =
+                if let id = plan.member?.id {
+                    try recovery.open(member: id.rawValue, into: &loader)
+                } else {
+                    try recovery.openStandalone(into: &loader, leavesEnsemble: leavesEnsemble)
+                }
+            var opened = Opened(store: store, found: found, loader: loader, tree: loader.tree)
+            guard plan.discards(found, loader.tree) else { return opened }
+            try opened.store.close()
+            disk(of: opened)
+        } catch {
+            files.disk = recovery.disk
+            throw error
+        }
+        try files.setAside(awaitsHistory: false) { _ in }
+        return try load(leavesEnsemble: false)
+    }
+
+    private mutating func disk(of opened: Opened) { files.disk = opened.store.disk }
+
+    /// Lends the open store's disk to `files` while `body` runs.
+    private mutating func withFiles(
+        of opened: inout Opened, _ body: (inout Self, inout Opened) throws(StorageError) -> Void
+    )
+        throws(StorageError)
+    {
+        disk(of: opened)
+        defer { opened.store.disk = files.disk }
+        try body(&self, &opened)
+    }
+
+    /// Refuses data that the server cannot start with, and then carries out the decisions that needed the open store.
+    private mutating func finish(_ opened: inout Opened, _ decisions: Set<Decision>, leavesEnsemble: Bool)
+        throws(StorageError)
+    {
+        warnings += opened.found.recovered.warnings
+        try plan.refuseDamage(opened.found)
+        try StartPlan.refuse(opened.loader.problems)
+        if !leavesEnsemble, plan.member != nil { try plan.checkVoters(of: opened.found, opened.tree) }
+        if leavesEnsemble, let parent = try ensembleRecord() { try continueAlone(after: parent) }
+        if decisions.contains(.continueAlone) {
+            try files.remove(paths: plan.storedLists)
+            try files.remove(.continueAlone)
+        }
+        if decisions.contains(.acceptLoss) { try dropSuccessor() }
+        try advanceEpochs(&opened)
+        let seed = opened.found.history.seed
+        opened.found.history = try files.history()
+        (opened.found.history.seed, opened.found.history.isTemporary) = (seed, plan.isTemporary)
+        opened.found.history.hadWrongDigest = !opened.loader.digestMismatches.isEmpty
+        warnings += opened.loader.problems.map(\.description)
+        warnings += opened.loader.digestMismatches.map {
+            "replaying \($0.zxid): digest mismatch: found \($0.found), the log says \($0.expected)"
+        }
+    }
+
+    private mutating func continueAlone(after parent: HistoryRecord) throws(StorageError) {
+        try remember(mustSkip: true)
+        let id = ClusterID(random: random.next())
+        var record = HistoryRecord(.settled(id), .alone, epoch: try files.currentEpoch())
+        (record.ancestors, record.isBegunByServer) = (parent.ancestorsOfSuccessor, true)
+        try files.save(record)
+        warnings.append("this server continues alone: its new history \(id) replaces the history of its ensemble")
+    }
+
+    private mutating func dropSuccessor() throws(StorageError) {
+        if var record = try files.history().record, let successor = record.successor.take() {
+            try files.save(record)
+            warnings.append("the operator has accepted the loss of the writes of history \(successor)")
+        }
+        try files.remove(.acceptLoss)
+    }
+
+    // MARK: Epochs
+
+    /// Brings the ``EpochMark`` up to date. A standalone server also moves to a ``FirstEpoch`` here if it needs one. A
+    /// member does that in its next election.
+    private mutating func advanceEpochs(_ opened: inout Opened) throws(StorageError) {
+        let (history, recovered) = (try files.history(), opened.found.recovered)
+        var mark = history.mark
+        if plan.member != nil, !mark.mustSkip, case let epoch = opened.found.epochs.current, epoch > 0 {
+            mark = mark.reaching(epoch, asMember: opened.found.hasOtherVoters || history.record == nil)
+        }
+        if plan.member == nil, var record = history.record {
+            let isNew = recovered.lastZxid == .zero && record.epoch == 0 && !plan.isTemporary
+            if isNew || mark.mustSkip {
+                let known = mark.mustSkip || mark.highest > 0 ? mark.highest : nil
+                record.epoch = max(record.epoch, FirstEpoch.choose(above: known, at: plan.time))
+                try files.save(record)
+                if recovered.lastZxid == .zero { warnings.append(FirstEpoch.announcement(of: record.epoch)) }
+            }
+            if record.epoch > 0 {
+                try files.raiseEpochFiles(to: record.epoch)
+                opened.tree.beginEpoch(at: Zxid(rawValue: record.epoch << 32))
+                mark = mark.reaching(record.epoch, asMember: false)
+            }
+        }
+        guard mark != history.mark else { return }
+        do throws(StorageError) { try files.save(mark) } catch {
+            // A server on a full disk must still start, so that it can purge. The next start writes the mark.
+            guard error.code == .full, !mark.mustSkip else { throw error }
+        }
+    }
+
+    /// Has a restored server skip epochs. The restored epoch has its margin, but the clock, this directory or another
+    /// member may know of higher tokens than the backup did.
+    private mutating func noteRestore() throws(StorageError) {
+        guard let epoch = try files.restoredEpoch(), case let found = try files.history().mark else { return }
+        var mark = found
+        (mark.highest, mark.mustSkip) = (max(mark.highest, epoch - FirstEpoch.margin), true)
+        if mark != found { try files.save(mark) }
+    }
+}

@@ -1,0 +1,91 @@
+import ConclaveCore
+
+/// Ties the folder of snapshots to a separate folder of logs. The file `conclave.logs` among the snapshots says where
+/// the logs are, and the file `conclave.owner` among the logs says whose they are. A server that has never had a
+/// `dataLogDir` has neither file.
+///
+/// ```
+/// "CNCLLOGS" | int version, 1 | long owner | long moves | string path | int Adler-32 of the bytes before
+/// ```
+struct LogPairing: Equatable {
+    private static let magic: Int64 = 0x434E_434C_4C4F_4753
+    /// A path has at most 4,096 bytes.
+    private static let byteLimit = 8192
+
+    /// A random number that identifies the folder of snapshots.
+    private let owner: Int64
+    /// How often the logs have changed their place. A folder that they have left keeps the lower number.
+    private let moves: Int64
+    /// The absolute path of `dataLogDir`.
+    let path: String
+
+    /// Returns the record among the snapshots, or `nil` if there is none.
+    static func read<D: Disk>(in directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError)
+        -> LogPairing?
+    {
+        try read(directory.snapshotPath(FileName.logPlace), &volume)
+    }
+
+    /// Throws unless the folder of logs holds the current logs of these snapshots. The logs may have been moved there.
+    static func check<D: Disk>(_ directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) {
+        guard let own = try read(in: directory, &volume) else { return }
+        let theirs = try read(PathText.join(directory.logs, FileName.logOwner), &volume)
+        if let theirs, theirs.owner != own.owner {
+            throw StorageError(
+                .corrupt, file: directory.logs, "these logs belong to another data directory than \(directory.root)",
+                advice: "Mount the volume of this server's logs, and check dataLogDir")
+        }
+        guard (theirs?.moves ?? -1) < own.moves, try directory.logFiles(&volume).isEmpty else { return }
+        throw StorageError(
+            .missing, file: directory.logs, "no log is here; the logs of \(directory.root) were last in \(own.path)",
+            advice:
+                "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
+                + Decision.acceptLoss.command(for: directory))
+    }
+
+    /// Whether the folder of logs is the one that this record names.
+    func isCurrent<D: Disk>(in directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
+        try Self.read(PathText.join(directory.logs, FileName.logOwner), &volume) == self
+    }
+
+    /// Records that the logs are now in `path`, after a recovery has found them complete.
+    static func update<D: Disk>(_ directory: DataDirectory, path: String, seed: UInt64, _ volume: inout Volume<D>)
+        throws(StorageError)
+    {
+        let own = try read(in: directory, &volume)
+        let isSeparate = directory.logs != directory.snapshots
+        guard isSeparate || own != nil else { return }
+        let theirs = try read(PathText.join(directory.logs, FileName.logOwner), &volume)
+        if own?.path != path || own != theirs {
+            var random = SeededRandom(seed: seed ^ UInt64(bitPattern: magic))
+            let next = LogPairing(
+                owner: own?.owner ?? Int64(bitPattern: random.next()),
+                moves: max(own?.moves ?? 0, theirs?.moves ?? 0) &+ 1, path: path)
+            // The logs' record comes first, because `check` accepts one that is ahead.
+            try volume.publish(next.bytes, as: FileName.logOwner, in: directory.logs)
+            try volume.publish(next.bytes, as: FileName.logPlace, in: directory.snapshots)
+        }
+        guard isSeparate else { return }
+        // Earlier releases take a mark beside the snapshots as proof that the logs belong there.
+        for name in [FileName.confirmed, FileName.committed] where try volume.exists(directory.snapshotPath(name)) {
+            try volume.remove(directory.snapshotPath(name))
+            try volume.synchronizeDirectory(directory.snapshots)
+        }
+    }
+
+    private static func read<D: Disk>(_ file: String, _ volume: inout Volume<D>) throws(StorageError) -> LogPairing? {
+        try volume.readSealed(file, magic: magic, limit: byteLimit) { reader throws(DecodingError) in
+            let (owner, moves) = (try reader.readInt64(), try reader.readInt64())
+            return LogPairing(
+                owner: owner, moves: moves, path: String(decoding: try reader.readBuffer() ?? [], as: UTF8.self))
+        }
+    }
+
+    private var bytes: [UInt8] {
+        SealedFile.bytes(magic: Self.magic) { writer in
+            writer.writeInt64(owner)
+            writer.writeInt64(moves)
+            writer.writeBuffer(Array(path.utf8))
+        }
+    }
+}

@@ -1,4 +1,5 @@
-# An ensemble of three. docs/Kubernetes.md explains how to start, scale and repair it.
+# An ensemble of three. docs/Kubernetes.md explains how to start and scale it,
+# and docs/Recovery.md what to do after lost volumes.
 
 # Gives each pod a name, such as conclave-0.conclave.
 apiVersion: v1

@@ -341,7 +341,7 @@ class Differential:
         elif r < 0.68:
             for side in self.sides:
                 side.drop(slot)
-            self.connect(slot, session=current, timeout=300_000, last_zxid=1 << 50)
+            self.connect(slot, session=current, timeout=300_000, last_zxid=1 << 62)
         else:
             scheme, credential = self.random.choice(
                 generator.IDENTITIES + [("digest", b"super:test"), ("digest", b"nocolon"), ("digest", b""),
@@ -447,8 +447,8 @@ PROPERTIES = {"znode.container.checkIntervalMs": "86400000"}
 def compared(seed, steps, bursts, settings=None, **options):
     settings = {**SETTINGS, **(settings or {})}
     for attempt in range(3):
-        with Apache(settings=settings, properties=PROPERTIES) as apache, \
-                Ours(settings=settings, properties=PROPERTIES) as ours:
+        with Ours(settings=settings, properties=PROPERTIES) as ours, \
+                Apache(settings=settings, properties=PROPERTIES).beginning_at(ours.zxid()) as apache:
             run = Differential(seed, apache, ours, **options)
             try:
                 run.run(steps)

@@ -328,7 +328,9 @@ class Generator:
         paths = [[path for path in (self.path() or "/a" for _ in range(self.random.randrange(0, 4)))
                   if self.may_watch(path, kind)]
                  for kind in ("standard", "standard", "standard", "persistent", "recursive")]
-        zxid = self.random.randrange(0, 1 + max((stat.mzxid for stat in self.known.values() if stat), default=0) + 2)
+        newest = max((stat.mzxid for stat in self.known.values() if stat), default=0)
+        # A zxid from before the servers' only epoch would make every watch fire.
+        zxid = self.random.randrange(newest >> 32 << 32, newest + 3)
         operation = self.random.choice([SET_WATCHES, SET_WATCHES2])
         lists = paths[:3] if operation == SET_WATCHES else paths
         body = long_(zxid) + b"".join(vector_(part, string_) for part in lists)

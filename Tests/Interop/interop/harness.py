@@ -383,6 +383,16 @@ class Apache(Server):
         releases_used.add(self.release.version)
         return self.release.server
 
+    def beginning_at(self, zxid):
+        """Makes a new server count on from `zxid`, so that its zxids can be compared with those of a new server of ours.
+
+        Ours takes its first epoch from the clock. Apache's takes its last zxid from the name of its snapshot.
+        """
+        self.start().stop()
+        snapshot = os.path.join(self.data, "version-2", "snapshot.")
+        os.rename(f"{snapshot}0", f"{snapshot}{zxid:x}")
+        return self
+
     def command(self, configuration):
         return (["java", "-Xmx2g", "-XX:+UseSerialGC", f"-XX:TieredStopAtLevel={jit_level}", "-Dzookeeper.jmx.log4j.disable=true",
                  "-Dorg.slf4j.simpleLogger.defaultLogLevel=" + os.environ.get("INTEROP_APACHE_LOG", "error"),

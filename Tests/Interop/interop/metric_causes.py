@@ -232,8 +232,9 @@ def waiting_requests(reader):
     newcomer = jute.Connection(follower.port)
     newcomer.send(jute.frame_(jute.connect_()))
     reader.see(follower, outstanding_requests=27)
+    epoch = reader.scrape(follower)["conclave_epoch"]
     ensemble.kill(leading)
-    reader.see(follower, outstanding_requests=0, unavailable_time_count=Between(2), conclave_epoch=Between(2))
+    reader.see(follower, outstanding_requests=0, unavailable_time_count=Between(2), conclave_epoch=Between(epoch + 1))
 
 
 def relayed_observer(reader):

@@ -63,6 +63,7 @@ TOOL = [
     serving("backup", "{data} {folder}/backup --follow", "following", backup_copies, varies=True),
     *(prints(f"data {action}", "{folder}", varies=True, before=(empty_member,))
       for action in ("show", "continue-alone", "give-up", "accept-loss", "cancel")),
+    prints("data recover", "{folder}/data --ids none", varies=True, before=("restore {site}/backup {folder}/data --ids none",)),
     prints("restore", "{site}/backup {folder}/data --ids none --read-only", varies=True),
     prints("mirror", "{new}-mirror {new} --from {hosts} --once", before=(CREATE,), varies=True),
     prints("mirror", "/mirror --status", shows="ZXID", varies=True),

@@ -78,7 +78,7 @@ class Site:
             return None
 
         shutil.copy(wait_until(new_snapshot, "a snapshot", 60, 0), self.folder + "/snapshot.1")
-        shutil.copy(files + "/log.1", self.folder + "/log.1")
+        shutil.copy(min(glob.glob(files + "/log.*"), key=lambda path: int(path.rsplit(".", 1)[1], 16)), self.folder + "/log.1")
         cell.tool("backup {data} {site}/backup")
 
 

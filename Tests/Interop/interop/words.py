@@ -90,8 +90,8 @@ def metrics(text):
 
 def check_shapes():
     answers = []
-    for make in (Apache, Ours):
-        with make() as server:
+    with Ours() as judged, Apache().beginning_at(judged.zxid()) as reference:
+        for server in (reference, judged):
             connections = busy(server)
             answer = {name: word(server.port, name) for name in WORDS[:-2]}
             answer["srvr again"] = word(server.port, "srvr")

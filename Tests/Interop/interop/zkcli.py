@@ -187,11 +187,12 @@ def session(server):
 
 
 def check():
-    results = []
-    for make in (Apache, Ours):
-        with make(settings={"extendedTypesEnabled": "true"}) as server:
-            results.append(session(server))
-    apache, ours = results
+    settings = {"extendedTypesEnabled": "true"}
+    with Ours(settings=settings) as server:
+        first_zxid = server.zxid()
+        ours = session(server)
+    with Apache(settings=settings).beginning_at(first_zxid) as server:
+        apache = session(server)
     expect(len(apache[0]) > 150, f"zkCli printed only {len(apache[0])} lines: {apache[0][-5:]}")
     differences = compared_lines(apache[0], ours[0]) + compared_lines(sorted(apache[1]), sorted(ours[1]))
     if differences:

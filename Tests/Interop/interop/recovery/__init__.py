@@ -1,0 +1,1 @@
+"""Checks that follow docs/Recovery.md with real processes."""

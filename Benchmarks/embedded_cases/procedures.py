@@ -1,4 +1,4 @@
-"""Cases that follow the operator's procedures in docs/Embedding.md step by step."""
+"""Cases that follow the operator's procedures in docs/Embedding.md and docs/Recovery.md step by step."""
 
 import re
 import shutil
@@ -22,13 +22,19 @@ def install_restored(service: Service) -> None:
     shutil.rmtree(service.folder / "restored")
 
 
-def rebuild(service: Service, survivors: Sequence[str], *options: str) -> None:
-    """Rebuilds the data of all members from the survivor with the highest zxid."""
+def newest(service: Service, hosts: Sequence[str]) -> str:
+    """Returns the stopped member with the highest zxid."""
     def last_zxid(host: str) -> int:
         return int(re.findall(r"last zxid\W+(0x\w+)", service.tool("data", "show", service.volume(host)))[0], 16)
 
-    service.tool("backup", service.volume(max(survivors, key=last_zxid)), "backup", "--offline")
-    service.tool("restore", "backup", "restored", "--unconfirmed", "--servers", str(len(service.members)), *options)
+    return max(hosts, key=last_zxid)
+
+
+def rebuild(service: Service, survivors: Sequence[str]) -> None:
+    """Rebuilds the data of all members from the survivor with the highest zxid."""
+    service.tool("backup", service.volume(newest(service, survivors)), "backup", "--offline")
+    service.tool("restore", "backup", "restored", "--unconfirmed", "--servers", str(len(service.members)),
+                 "--ids", "none")
     install_restored(service)
 
 
@@ -77,19 +83,35 @@ def lose_majority(service: Service, survivor: str) -> None:
 
 
 def two_volumes(service: Service) -> None:
-    """Two volumes are lost after the survivor has missed several elections."""
+    """Two volumes are lost after the survivor has missed several elections, and one command recovers the data."""
     survivor = HOSTS[0]
     service.start(*HOSTS)
-    service.leader()
+    service.tool("counter", "set", "/stock", "7")
+    service.tool("id", "/ids", "--block", "10")
     start = time.monotonic()
     service.check_history()
     service.stop(survivor)
+    service.leader()
+    service.tool("counter", "add", "/stock")
+    last_id = int(service.tool("id", "/ids", "--block", "10"))
     lose_majority(service, survivor)
     service.history.allow_loss(start)
-    rebuild(service, [survivor])
+    refused = service.try_tool("data", "recover", service.volume(survivor))
+    expect(refused.returncode == 1 and "/stock" in refused.stderr, "the command asks which counters give out ids")
+    service.tool("data", "recover", service.volume(survivor), "--ids", "/ids")
+    launched = time.monotonic()
     service.start(*HOSTS)
+    service.verdict.at_most("from the start to the next term", service.seconds_to_next_term(launched), 5, "s")
+    expect(int(service.tool("counter", "get", "/stock")) == 7, "the shared counter has the survivor's value")
+    expect(int(service.tool("id", "/ids", "--block", "10")) > last_id, "no id is given out again")
+    service.check_history()
 
-    # The second time, the regular backup is newer than the survivor's data, so the restore uses it as it is.
+
+def newer_backup(service: Service) -> None:
+    """Two volumes are lost, and a backup that is newer than the survivor's data is restored."""
+    survivor = HOSTS[0]
+    service.start(*HOSTS)
+    service.check_history()
     service.stop(survivor)
     service.leader()
     start = time.monotonic()
@@ -105,25 +127,28 @@ def two_volumes(service: Service) -> None:
 
 
 def all_volumes(service: Service) -> None:
-    """All volumes are lost without a backup, and a restore lifts the tokens above the old ones."""
-    # A first restore raises the tokens so far that the margin of the second would not be enough without --above.
+    """All volumes are lost while the tokens are ahead of the clock, and --above lifts the new tokens above the old."""
+    def recover_above(token: int) -> int:
+        service.stop(*HOSTS)
+        recovered = newest(service, HOSTS)
+        service.tool("data", "recover", service.volume(recovered), "--above", str(token))
+        # The other two still have their data, so together they could go on with the old history.
+        service.launch(recovered)
+        for host in others(recovered):
+            service.start(host)
+        return current_token(service)
+
+    # A first recovery raises the tokens so far that the margin of the second would not be enough without --above.
     service.start(*HOSTS)
-    service.kill(*HOSTS)
-    rebuild(service, HOSTS, "--above", str(50_000 << 32))
-    service.start(*HOSTS)
-    highest = current_token(service)
+    highest = recover_above(current_token(service) + (50_000 << 32))
     service.kill(*HOSTS)
     service.lose_volumes(*HOSTS)
-    shutil.rmtree(service.folder / "backup")
     service.history = History()
     service.start(*HOSTS)
     restarted = current_token(service)
-    service.stop(*HOSTS)
-    rebuild(service, HOSTS, "--above", str(highest))
-    service.start(*HOSTS)
-    restored = current_token(service)
-    print(f"  token before the loss: {highest:#x}; after it: {restarted:#x}; after the restore: {restored:#x}")
-    expect(restarted < highest < restored, "tokens start again, and the restore lifts them above the old ones")
+    lifted = recover_above(highest)
+    print(f"  token before the loss: {highest:#x}; after it: {restarted:#x}; after the recovery: {lifted:#x}")
+    expect(restarted < highest < lifted, "tokens fall back to the clock, and --above lifts them above the old ones")
     service.check_history()
 
 
@@ -167,4 +192,4 @@ def move_out(service: Service) -> None:
         service.check_history()
 
 
-CASES = [tools, two_volumes, all_volumes, change_members, move_out]
+CASES = [tools, two_volumes, newer_backup, all_volumes, change_members, move_out]

@@ -114,7 +114,7 @@ for member in 0 1; do eventually exits_with 1 "no leader" docker exec conclave-c
 sleep 20
 exits_with 1 "no leader" docker exec conclave-conclave-0-1 health-check
 
-scenario "After accept-loss, the empty members fetch the data from the third"
+scenario "After recover on the third member, the empty members fetch its data"
 docker compose --progress quiet up --detach conclave-2
 for member in 0 1; do
     eventually exits_with 1 "waiting for its data" docker exec conclave-conclave-$member-1 health-check

@@ -158,7 +158,11 @@ package struct DataOpener<D: Disk> {
             disk(of: opened)
         } catch {
             files.disk = recovery.disk
-            throw error
+            guard error.isDamage, !error.message.contains("conclave data") else { throw error }
+            let command = try files.history().command(.recover)
+            throw StorageError(
+                error.code, file: error.file, offset: error.offset, error.message,
+                advice: "Otherwise restore a backup; or, to go on with the intact part of the files, run: " + command)
         }
         try files.setAside(awaitsHistory: false) { _ in }
         return try load(leavesEnsemble: false)

@@ -30,7 +30,7 @@ final class Relay: Sendable {
         self.refuser = refuser
         (listener, port) = try UnsharedPort.take { port in
             let listener = socket(AF_INET, Self.stream, 0)
-            var address = Self.loopback(port: Int(port))
+            var address = Self.loopback(port: port)
             let isListening = withUnsafeMutablePointer(to: &address) { pointer in
                 pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                     bind(listener, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 && listen(listener, 64) == 0

@@ -39,8 +39,7 @@ struct HealingTests {
         ring.heal(behind)
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
-        #expect(ring.hasSaid(victim, "conclave data accept-loss '/data'"))
-        #expect(ring.hasSaid(victim, "docs/Embedding.md#recover-from-lost-volumes"))
+        #expect(ring.hasSaid(victim, "conclave data recover") && ring.hasSaid(victim, "docs/Recovery.md"))
 
         ring.heal()
         ring.advance(milliseconds: 5_000)

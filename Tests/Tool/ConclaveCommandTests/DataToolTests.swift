@@ -32,12 +32,20 @@ final class DataToolTests {
         return Set(names).subtracting(["zookeeper"])
     }
 
+    private func firstLog(in subfolder: String) throws -> URL {
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder.path + subfolder)
+        return URL(
+            filePath: folder.path + subfolder + "/" + (try #require(names.filter { $0.hasPrefix("log.") }.min())))
+    }
+
     @Test("It shows a running server's directory, and records a decision there only when told to")
     func running() async throws {
         try await serve(folder.path) { client in
             _ = try await client.create("/a")
             let shown = await tool.run("data", "show", folder.path).output
-            #expect(shown.contains(/cluster id +[0-9a-f]{16}\n.*last zxid +0x2\n.*its time +2\d{3}-/), "\(shown)")
+            #expect(
+                shown.contains(/cluster id +[0-9a-f]{16}\n.*last zxid +0x[0-9a-f]+00000002\n.*its time +2\d{3}-/),
+                "\(shown)")
             #expect(await tool.run("data", "give-up", folder.path).status == 1)
             #expect(await tool.run("data", "give-up", "--while-running", folder.path).status == 0)
             #expect(await tool.run("data", "continue-alone", "--while-running", folder.path).status == 1)
@@ -52,20 +60,20 @@ final class DataToolTests {
         #expect(await tool.run("data", "give-up", folder.path).status == 0)
         try await serve(folder.path) { _ = try await $0.create("/new") }
         #expect(try await serve(folder.path) == ["new"])
-        #expect(FileManager.default.fileExists(atPath: folder.path + "/version-2/conclave.replaced/1/log.1"))
+        #expect(throws: Never.self) { try self.firstLog(in: "/version-2/conclave.replaced/1") }
     }
 
     @Test("A standalone server with a corrupt log starts after the loss is accepted, with the writes before the damage")
     func acceptLoss() async throws {
         try await serve(folder.path) { for name in ["/kept", "/spoilt", "/later"] { _ = try await $0.create(name) } }
-        let log = URL(filePath: folder.path + "/version-2/log.1")
+        let log = try firstLog(in: "/version-2")
         var bytes = try Data(contentsOf: log)
         let place = try #require(bytes.range(of: Data("/spoilt".utf8)))
         bytes[place.lowerBound] ^= 1
         try bytes.write(to: log)
         await #expect(throws: ZooKeeperError.self) { try await self.serve(self.folder.path) }
         let result = await tool.run("data", "accept-loss", folder.path)
-        #expect(result.status == 0 && result.output.contains(/last zxid +0x2\n/), "\(result)")
+        #expect(result.status == 0 && result.output.contains(/last zxid +0x[0-9a-f]+00000002\n/), "\(result)")
         #expect(try await serve(folder.path) == ["kept"])
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/conclave.accept-loss"))
     }
@@ -84,6 +92,54 @@ final class DataToolTests {
         #expect(try await serve(member) == ["shared"])
         #expect(await tool.run("data", "show", member).output.contains(/replaces +[0-9a-f]{16}/))
     }
+
+    @Test("Recover asks which counters give out ids, and the server then advances those and the tokens")
+    func recover() async throws {
+        var token = Zxid.zero
+        try await serve(folder.path) { client in
+            for path in ["/ids", "/stock"] {
+                token = try await client.create(path, [0, 0, 0, 0, 0, 0, 0, 5]).stat.czxid
+            }
+        }
+        let refused = await tool.run("data", "recover", folder.path)
+        #expect(refused.status == 1 && refused.errors.contains("/ids, /stock"), "\(refused)")
+        #expect(await tool.run("data", "recover", "--dry-run", folder.path).output.contains("no decision is pending"))
+        #expect(await tool.run("data", "give-up", "--ids", "/ids", folder.path).status != 0)
+        let recorded = await tool.run("data", "recover", "--ids", "/ids", folder.path)
+        #expect(recorded.status == 0 && recorded.output.contains("may be lost"), "\(recorded)")
+        try await serve(folder.path) { client in
+            let (ids, stock) = (try await client.data(at: "/ids").data, try await client.data(at: "/stock").data)
+            #expect(ids?.reduce(0) { $0 << 8 | Int($1) } == 1_000_000_005 && stock?.last == 5)
+            #expect(try await client.create("/next").stat.czxid.epoch > token.epoch)
+        }
+    }
+
+    @Test("A backup goes on across a recovery and refuses an emptied server, and a restore refuses a pending decision")
+    func backup() async throws {
+        let (data, backup) = (folder.path + "/data", folder.path + "/backup")
+        try await serve(data) { _ = try await $0.create("/a") }
+        #expect(await tool.run("backup", data, backup).status == 0)
+        #expect(await tool.run("data", "recover", data).status == 0)
+        try await serve(data) { _ = try await $0.create("/b") }
+        #expect(await tool.run("backup", data, backup).status == 0)
+        #expect(await tool.run("data", "give-up", data).status == 0)
+        try FileManager.default.removeItem(atPath: data + "/version-2")
+        #expect(await tool.run("restore", backup, data).errors.contains("give-up is pending"))
+        try await serve(data) { _ = try await $0.create("/c") }
+        #expect(await tool.run("backup", data, backup).status == 1)
+        #expect(await tool.run("restore", backup, folder.path + "/restored").status == 0)
+        #expect(try await serve(folder.path + "/restored") == ["a", "b"])
+    }
+
+    #if os(Linux)
+    @Test("A decision is refused while a server that takes no lock has a log open for writing")
+    func foreignServer() async throws {
+        try await serve(folder.path) { _ = try await $0.create("/a") }
+        let log = try FileHandle(forWritingTo: try firstLog(in: "/version-2"))
+        #expect(await tool.run("data", "give-up", folder.path).errors.contains("a server is running"))
+        try log.close()
+    }
+    #endif
 
     @Test("A path that is no data directory is refused by name, and nothing is written", arguments: ["", "/missing"])
     func wrongPath(suffix: String) async throws {

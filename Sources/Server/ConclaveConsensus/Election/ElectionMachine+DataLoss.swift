@@ -89,11 +89,11 @@ extension ElectionMachine {
         return true
     }
 
-    /// Whether this server has been recovered from a copy that lacks writes which a reachable voter has. It does not lead
-    /// until the operator has decided between the two copies.
+    /// Whether this server has been recovered from a copy that lacks writes which another voter has shown. It does not
+    /// lead until the operator has decided between the two copies, even while that voter is stopped for the decision.
     var awaitsNewerCopy: Bool {
         guard let fork = greetings.own?.fork, fork.awaitsQuorum else { return false }
-        return peers.contains { $0.isReachable == true && greetings.last(of: $0.id)?.hasWrites(after: fork) == true }
+        return peers.contains { greetings.last(of: $0.id)?.hasWrites(after: fork) == true }
     }
 
     /// Whether another voter is part of every quorum, and so has everything that was acknowledged.

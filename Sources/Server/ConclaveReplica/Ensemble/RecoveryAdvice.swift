@@ -32,7 +32,7 @@ struct RecoveryAdvice {
         }
         guard own.hasData else {
             return start + "No server that answers has any data, so restore a backup (docs/Recovery.md). To begin with "
-                + "an empty tree instead, stop this server, run this command and start it: "
+                + "an empty tree instead, stop a majority of the servers, run this command on each and start them: "
                 + stored.command(.acceptLoss)
         }
         return start + "No server that answers has newer data than this one (docs/Recovery.md). To go on with the "
@@ -42,6 +42,8 @@ struct RecoveryAdvice {
     /// The advice for a server whose history differs from that of other voters.
     /// - Parameter successor: the history that has replaced this server's, if any.
     func onMismatch(successor: ClusterID?) -> String? {
+        // An empty server that waits for a recovered member has no copy to choose.
+        guard own.hasData || successor != nil || own.fork == nil else { return nil }
         let rivals = peers.filter { $0.greeting.id != nil && $0.greeting.id != own.id && $0.greeting.hasData }
         let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
         guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id

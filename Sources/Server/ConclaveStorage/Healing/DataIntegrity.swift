@@ -39,7 +39,7 @@ package struct MemberData: Sendable {
 
 extension StorageError {
     /// Whether the error means corrupt or missing files, as opposed to a failing disk or a wrong setup.
-    var isDamage: Bool {
+    package var isDamage: Bool {
         switch code {
         case .corrupt, .gap, .missing, .noSnapshot, .epochs: true
         case .disk, .full, .layout, .unsupported, .misuse, .stopped: false

@@ -128,7 +128,8 @@ struct ElectionNetwork {
             for action in actions {
                 switch action {
                 case .pulse: break
-                case .foundHistory, .heardAllVoters, .otherHistory, .recoveredHistory, .repair: Issue.record("all servers are whole")
+                case .foundHistory, .heardAllVoters, .otherHistory, .recoveredHistory, .repair:
+                    Issue.record("all servers are whole")
                 case .link(.dial(_, let to, _)): dial(from: id, to: to.rawValue)
                 case .link(.send(let link, let bytes)): send(bytes, on: link)
                 case .link(.close(let link, _)): close(link)

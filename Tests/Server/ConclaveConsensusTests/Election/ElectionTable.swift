@@ -95,7 +95,8 @@ struct ElectionTable {
         for id in machines.keys.sorted() {
             for action in machines[id]?.takeActions() ?? [] {
                 switch action {
-                case .foundHistory, .heardAllVoters, .otherHistory, .recoveredHistory: Issue.record("all servers are whole")
+                case .foundHistory, .heardAllVoters, .otherHistory, .recoveredHistory:
+                    Issue.record("all servers are whole")
                 case .send(let message, let to): underWay.append((id, to.rawValue, message))
                 case .decided(let leader, let state): decisions.append((id, leader.rawValue, state))
                 case .connectAll, .adopt, .lookingSeen, .leaderLooking, .log: break

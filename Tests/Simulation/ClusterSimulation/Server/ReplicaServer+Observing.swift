@@ -80,7 +80,7 @@ extension ReplicaServer {
             world.observe(.recovered(through: lastLogged))
         case .snapshot(.installed, _): world.observe(.durable(through: performer?.store.lastZxid ?? .zero))
         case .filledHoles(let found, _): observe(found, byLeader: false, &world)
-        case .historyRead, .snapshot, .purged, .beganHealing, .foundEntries, .historySaved: break
+        case .historyRead, .snapshot, .purged, .beganHealing, .leftHistory, .foundEntries, .historySaved: break
         }
     }
 

@@ -46,7 +46,8 @@ extension ReplicaServer {
         case .reloaded(let tree, _): world.tap(.stored(.cut(last: tree.lastProcessed)))
         case .notCut: world.tap(.stored(.notCut))
         case .snapshot(.installed, _): world.tap(.stored(.snapshot))
-        case .historyRead, .snapshot, .purged, .beganHealing, .filledHoles, .foundEntries, .historySaved: break
+        case .historyRead, .snapshot, .purged, .beganHealing, .filledHoles, .leftHistory, .foundEntries, .historySaved:
+            break
         }
     }
 

@@ -1,0 +1,91 @@
+import ConclaveCore
+import ConclaveSimulator
+import ConclaveStartup
+import ConclaveStorage
+import ConclaveTree
+import TestLanes
+import Testing
+
+@Suite(.aside) struct DataOpenerTests {
+    private var server = StandaloneStarts()
+
+    @Test("The clock's epoch keeps tokens below 2^53 until 2065, and never falls below the margin")
+    func firstEpoch() {
+        let endOf2064 = WallTime(milliseconds: 2_997_993_600_000)
+        #expect(FirstEpoch.choose(above: nil, at: endOf2064) << 32 < 1 << 53)
+        #expect(FirstEpoch.choose(above: 7, at: StandaloneStarts.newYear) == 52_560)
+        #expect(FirstEpoch.choose(above: 52_560, at: StandaloneStarts.newYear) == 53_560)
+        #expect(FirstEpoch.choose(above: nil, at: WallTime(milliseconds: .min)) == 1)
+        #expect(FirstEpoch.choose(above: .max, at: WallTime(milliseconds: .max)) < Int32.max)
+    }
+
+    @Test("A new history is announced once, begins in the clock's epoch, and keeps its numbering")
+    mutating func newHistory() throws {
+        server.disk = try server.open().store.disk.afterCleanEnd()
+        #expect(server.warnings.count == 1 && server.warnings[0].contains("begins a new history"))
+        server.time = WallTime(milliseconds: server.time.milliseconds + 86_400_000)
+        #expect(try server.write("a").token == Zxid(epoch: 52_560, counter: 1))
+        #expect(try server.write("b").token == Zxid(epoch: 52_560, counter: 2) && server.warnings.isEmpty)
+    }
+
+    @Test(
+        "Tokens rise after the loss of the folder at once, and after the loss of the volume once the clock has stepped")
+    mutating func totalLoss() throws {
+        let first = try server.write("a").token
+        var other = server
+        other.lose(under: "/data/version-2")
+        #expect(try other.write("a").token > first)
+        server.disk = SimulatedDisk()
+        server.time = WallTime(milliseconds: server.time.milliseconds + FirstEpoch.stepMilliseconds)
+        #expect(try server.write("a").token > first)
+    }
+
+    @Test(
+        "A decision that a crash interrupts anywhere is completed once, keeps the old log and raises the tokens",
+        arguments: [Decision.recover, .giveUp, .acceptLoss])
+    mutating func crashes(decision: Decision) throws {
+        try server.write("a")
+        let (last, firstLog) = (try server.write("b").token, server.disk.contents(of: server.logs[0]))
+        server.disk.lose(server.logs[1])
+        try server.disk.record(decision)
+        server.disk.capturesCrashes = true
+        let moments = try server.open().store.disk.captures
+        #expect(moments.count > 10)
+        for (index, moment) in moments.enumerated() {
+            for survival in Survival.allCases {
+                server.disk = moment.afterCrash(survival, seed: UInt64(index))
+                let (token, before) = try server.write("c")
+                #expect(
+                    token.epoch > last.epoch && before == (decision == .giveUp ? [] : ["a"]), "\(index) \(survival)")
+                #expect(server.files.values.contains(firstLog))
+                #expect(try server.write("b").before.contains("c"), "\(index) \(survival)")
+            }
+        }
+    }
+
+    @Test("A decision for another history is dropped with a warning", arguments: Decision.allCases)
+    mutating func otherHistory(decision: Decision) throws {
+        try server.write("a")
+        try server.disk.record(decision)
+        server.lose(under: "/data/version-2")
+        var other = server
+        other.disk = SimulatedDisk()
+        let last = try other.write("b").token
+        for (path, bytes) in other.files { server.disk.put(bytes ?? [], at: path) }
+        let (token, before) = try server.write("c")
+        #expect(before == ["b"] && token.epoch == last.epoch)
+        #expect(server.warnings.count == 1 && server.warnings[0].contains("\(decision.rawValue) is dropped"))
+    }
+
+    @Test(
+        "A refused start of a member's files changes none of them",
+        arguments: [Decision.continueAlone, .acceptLoss, .recover])
+    mutating func refusedStart(decision: Decision) throws {
+        server.disk = try ReplicaRing.written().disk(1).afterCleanEnd()
+        server.disk.lose(SimulatedDisk.firstLog)
+        try server.disk.record(decision)
+        let before = server.files
+        #expect(throws: StorageError.self) { try server.open() }
+        #expect(server.files == before)
+    }
+}

@@ -1,0 +1,182 @@
+import ConclaveCore
+import ConclaveReplica
+import ConclaveSimulator
+import ConclaveStorage
+import ConclaveTree
+import TestLanes
+import Testing
+
+/// `conclave data recover` on one of three members. Server 1 has missed an election and the writes 5 and 6.
+@Suite(.aside) struct RecoverTests {
+    private var ring: ReplicaRing
+    /// The highest token of the earlier history.
+    private let lastToken: Zxid
+
+    init() throws {
+        ring = try ReplicaRing.written()
+        ring.cut(1)
+        try ring.crash(try #require(ring.leader))
+        ring.advance(milliseconds: 5_000)
+        try ring.write(5...6)
+        lastToken = ring.nodes[1].tree.lastProcessed
+        for id in ring.ids { ring.cut(id) }
+    }
+
+    private mutating func decide(_ decision: Decision, on id: ServerID) throws {
+        try ring.crash(id) { try $0.record(decision) }
+    }
+
+    private mutating func meet(_ ids: [ServerID], milliseconds: Int64 = 4_000) {
+        for id in ids { ring.heal(id) }
+        ring.advance(milliseconds: milliseconds)
+    }
+
+    private mutating func expectHigherTokens() throws {
+        try ring.write(9...9)
+        let leader = try #require(ring.leader)
+        #expect(ring.nodes[Int(leader.rawValue) - 1].tree.lastProcessed.epoch > lastToken.epoch + 900)
+    }
+
+    private func hasKeptLog(_ id: ServerID) -> Bool {
+        ring.disk(id).paths.contains { $0.hasPrefix(SimulatedDisk.folder + FileName.replaced + "/1/log.") }
+    }
+
+    enum Loss: CaseIterable { case volume, folder, corruptLog }
+
+    @Test(
+        "Members that have lost their data fetch the survivor's, whether or not they have met it before the command",
+        arguments: Loss.allCases, [false, true])
+    mutating func lostMajority(loss: Loss, hasMet: Bool) throws {
+        for id: ServerID in [1, 3] {
+            try ring.crash(id) { disk in
+                switch loss {
+                case .volume: disk = SimulatedDisk()
+                case .folder: for path in disk.paths where path.hasPrefix(SimulatedDisk.folder) { disk.lose(path) }
+                case .corruptLog: disk.lose(SimulatedDisk.firstLog)
+                }
+            }
+        }
+        if hasMet {
+            meet([2, 1, 3], milliseconds: 40_000)
+            #expect(ring.serving.isEmpty && ring.hasSaid(3, "run 'conclave data recover' on server 2"))
+        }
+        try decide(.recover, on: 2)
+        meet([2, 1, 3])
+        #expect(ring.allServe(1...6) && hasKeptLog(2))
+        try expectHigherTokens()
+    }
+
+    @Test("Emptied members leave a history that they began before the survivor started, if no client has used it")
+    mutating func unusedHistory() throws {
+        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        meet([1, 3])
+        try #require(ring.serving == [1, 3] && ring.hasSaid(3, "begins a new history with an empty tree"))
+        try decide(.recover, on: 2)
+        meet([2])
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("Emptied members keep a history in which a client has stored a node")
+    mutating func usedHistory() throws {
+        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        meet([1, 3])
+        try ring.write(7...7)
+        try decide(.recover, on: 2)
+        meet([2], milliseconds: 8_000)
+        #expect(ring.serving == [1, 3] && ring.shows(7, at: 1) && ring.shows(6, at: 2))
+    }
+
+    @Test("A stale member joins by itself and keeps its files, before or after the quorum", arguments: [false, true])
+    mutating func staleMember(isLate: Bool) throws {
+        try ring.crash(3) { $0 = SimulatedDisk() }
+        try decide(.recover, on: 2)
+        if isLate { meet([2, 3]) }
+        meet([2, 1, 3])
+        #expect(ring.allServe(1...6) && hasKeptLog(1))
+        try expectHigherTokens()
+    }
+
+    @Test("A member with newer writes holds the recovered one back, until the command is run there too")
+    mutating func newerMember() throws {
+        try ring.crash(3) { $0 = SimulatedDisk() }
+        try decide(.recover, on: 1)
+        meet([1, 2])
+        meet([3], milliseconds: 8_000)
+        #expect(ring.serving.isEmpty && ring.hasSaid(2, "does not follow it"))
+        #expect(!ring.ids.contains { ring.hasSaid($0, "give-up") })
+        ring.cut(2)
+        ring.advance(milliseconds: 8_000)
+        #expect(ring.serving.isEmpty)
+        try decide(.recover, on: 2)
+        meet([2], milliseconds: 8_000)
+        #expect(ring.allServe(1...6))
+        try expectHigherTokens()
+    }
+
+    @Test("A member with newer writes that returns after the recovery refuses to follow, and keeps its data in use")
+    mutating func lateNewerMember() throws {
+        try ring.crash(3) { $0 = SimulatedDisk() }
+        try decide(.recover, on: 1)
+        meet([1, 3])
+        try expectHigherTokens()
+        meet([2], milliseconds: 8_000)
+        #expect(ring.serving == [1, 3] && ring.shows(6, at: 2) && ring.hasSaid(2, "does not follow it"))
+    }
+
+    @Test("The command on a stale member does not stop the majority that still serves")
+    mutating func healthyMajority() throws {
+        meet([2, 3])
+        try decide(.recover, on: 1)
+        meet([1], milliseconds: 8_000)
+        #expect(ring.serving == [2, 3] && ring.hasSaid(1, "conclave data give-up"))
+        try decide(.giveUp, on: 1)
+        meet([1])
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("The command on two members with the same data ends in one ensemble")
+    mutating func twice() throws {
+        for id: ServerID in [2, 3] { try decide(.recover, on: id) }
+        meet(ring.ids, milliseconds: 8_000)
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("After accept-loss on an emptied member, tokens exceed those that the intact member has missed")
+    mutating func acceptLoss() throws {
+        for id: ServerID in [2, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        try decide(.acceptLoss, on: 2)
+        meet([1, 2])
+        #expect(ring.serving == [1, 2])
+        try expectHigherTokens()
+    }
+
+    @Test("A needless accept-loss causes no election in an ensemble that has a leader")
+    mutating func needlessAcceptLoss() throws {
+        meet([2, 3])
+        let epoch = ring.nodes[1].tree.lastProcessed.epoch
+        try decide(.acceptLoss, on: 1)
+        meet([1])
+        #expect(ring.allServe(1...6) && ring.nodes[1].tree.lastProcessed.epoch == epoch)
+    }
+
+    @Test("Members that remember having joined begin no history until every voter has answered")
+    mutating func remembersJoining() throws {
+        for id in ring.ids {
+            try ring.crash(id) { for path in $0.paths where path.hasPrefix(SimulatedDisk.folder) { $0.lose(path) } }
+        }
+        meet([1, 2], milliseconds: 60_000)
+        #expect(ring.serving.isEmpty)
+        meet([3])
+        #expect(ring.serving == ring.ids)
+        try expectHigherTokens()
+    }
+}
+
+extension SimulatedDisk {
+    /// Records a decision as `conclave data` does.
+    mutating func record(_ decision: Decision) throws {
+        var decisions = PendingDecisions(dataDirectory: "/data", disk: self)
+        try decisions.record(decision)
+        self = decisions.disk
+    }
+}

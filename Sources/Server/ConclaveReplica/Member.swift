@@ -230,7 +230,8 @@ struct Member: Sendable {
         guard let greeting = elector.greeting, !storage.isStopping, history.joining == nil else { return }
         history.greeted(with: greeting)
         change(&history)
-        for voter in membership.otherVoters { history.learnAncestors(from: elector.greeting(of: voter)) }
+        // A server that has only offered its vote to a recovered member must not claim to have replaced a history.
+        for voter in membership.otherVoters where log.currentEpoch > 0 { history.learnAncestors(from: elector.greeting(of: voter)) }
         elector.greeting = history.greeting
         if let record = history.takeUnsaved() { storage.add(.saveHistory(record)) }
     }

@@ -39,7 +39,7 @@ import Testing
         }
         meet(ring.ids)
         #expect(ring.role(2) == .none && ring.role(3) == .none)
-        #expect(ring.hasSaid(2, "last zxid 0x200000003 at Tue Nov 14") && ring.hasSaid(2, "last zxid 0x100000005 at"))
+        #expect(ring.hasSaid(2, "last zxid 0x3e900000003 at Tue Nov 14") && ring.hasSaid(2, "last zxid 0x100000005 at"))
         ring.cut(1)
         for id: ServerID in [2, 3] { try ring.crash(id) }
         meet([2, 3])

@@ -21,7 +21,8 @@ extension ElectionMachine {
         /// - Parameter hadHistory: whether its disk shows that it once had data. Empty servers that learn this do not
         ///   bootstrap a new ensemble.
         case lost(hadHistory: Bool)
-        /// The operator has replaced the server's history with another. The server only exchanges greetings.
+        /// The operator has replaced the server's history with another. The server only exchanges greetings, which keep
+        /// empty servers from beginning a history, but not from voting for its successor.
         case superseded
     }
 
@@ -36,7 +37,7 @@ extension ElectionMachine {
     func permittedVote(_ own: Vote) -> Vote {
         guard hasForgotten else { return own }
         return Vote(
-            leader: options.myID, zxid: QuorumPacket.noZxid, peerEpoch: memory == .lost(hadHistory: false) ? 0 : 1)
+            leader: options.myID, zxid: QuorumPacket.noZxid, peerEpoch: memory == .lost(hadHistory: true) || memory == .borrowed ? 1 : 0)
     }
 
     /// The description of this server's history that is attached to each of its votes.
@@ -45,7 +46,7 @@ extension ElectionMachine {
         greeting?.lastWrite = greetings.lastWrite
         // Pass on that a single voter wrote the history, because this server may relay the vote for that voter.
         if peerHistories.hadOneVoter { greeting?.hadOneVoter = true }
-        if memory == .borrowed || memory == .whole { greeting?.end = peerHistories.ownVote.end }
+        if memory == .borrowed || memory == .whole || memory == .superseded { greeting?.end = peerHistories.ownVote.end }
         return greeting
     }
 
@@ -89,10 +90,10 @@ extension ElectionMachine {
         return true
     }
 
-    /// Whether this server has been recovered from a copy that lacks writes which another voter has shown. It does not
-    /// lead until the operator has decided between the two copies, even while that voter is stopped for the decision.
+    /// Whether this server's history has been recovered from a copy that lacks writes which another voter has shown. It
+    /// gets no leader until the operator has decided between the two copies, even while that voter is stopped for that.
     var awaitsNewerCopy: Bool {
-        guard let fork = greetings.own?.fork, fork.awaitsQuorum else { return false }
+        guard let fork = greetings.awaitedFork else { return false }
         return peers.contains { greetings.last(of: $0.id)?.hasWrites(after: fork) == true }
     }
 

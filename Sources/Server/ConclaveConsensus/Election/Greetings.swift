@@ -28,6 +28,13 @@ struct Greetings: Sendable {
 
     func hasLeader(_ server: ServerID) -> Bool { heard.contains { $0.server == server && $0.hasLeader } }
 
+    /// The fork of this server's history, while the recovered member awaits its quorum.
+    var awaitedFork: HistoryFork? {
+        guard let own, own.id != nil else { return nil }
+        let fork = own.fork ?? heard.first { $0.greeting.id == own.id && $0.greeting.fork != nil }?.greeting.fork
+        return fork?.awaitsQuorum == true ? fork : nil
+    }
+
     var establishedID: ClusterID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 
     func isOfAnotherHistory(_ server: ServerID) -> Bool {

@@ -144,6 +144,8 @@ struct HistoryTracker: Sendable {
         record = HistoryRecord(id.map(HistoryClaim.settled) ?? .unnamed, .ensemble, met: record.met)
         (saved, committed, noted, divergence, isTreeCorrupt, donor) = (nil, .zero, .zero, nil, false, nil)
         alarm.clear()
+        // The recovered member skips epochs above those that this server reports.
+        if id != nil { floor.adopted(0) }
         return other
     }
 

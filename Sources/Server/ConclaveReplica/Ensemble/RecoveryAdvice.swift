@@ -43,8 +43,8 @@ struct RecoveryAdvice {
     /// - Parameter successor: the history that has replaced this server's, if any.
     func onMismatch(successor: ClusterID?) -> String? {
         // An empty server that waits for a recovered member has no copy to choose.
-        guard own.hasData || successor != nil || own.fork == nil else { return nil }
-        let rivals = peers.filter { $0.greeting.id != nil && $0.greeting.id != own.id && $0.greeting.hasData }
+        guard own.hasData || successor != nil else { return nil }
+        let rivals = peers.filter { $0.greeting.id != nil && $0.greeting.id != own.id && ($0.greeting.hasData || $0.hasLeader) }
         let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
         guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id
         else {
@@ -57,6 +57,9 @@ struct RecoveryAdvice {
         let sides =
             "its history is \(ownID) (\(own.lastText)), and server \(rival.server) has history \(id) "
             + "(\(rival.greeting.lastText)). "
+        guard rival.greeting.hasData else {
+            return sides + "That history has no transaction (docs/Recovery.md). To replace it with this one, \(recoverHere)"
+        }
         if let fork = rival.greeting.fork, own.hasWrites(after: fork), !rival.hasLeader {
             return sides
                 + "Server \(rival.server) was recovered from a copy that lacks this server's newest writes, so "

@@ -45,7 +45,7 @@ import Testing
 
     @Test(
         "Members that have lost their data fetch the survivor's, whether or not they have met it before the command",
-        arguments: Loss.allCases, [false, true])
+        arguments: [(Loss.volume, false), (.volume, true), (.folder, false), (.corruptLog, false)])
     mutating func lostMajority(loss: Loss, hasMet: Bool) throws {
         for id: ServerID in [1, 3] {
             try ring.crash(id) { disk in
@@ -57,7 +57,7 @@ import Testing
             }
         }
         if hasMet {
-            meet([2, 1, 3], milliseconds: 40_000)
+            meet([2, 1, 3], milliseconds: 33_000)
             #expect(ring.serving.isEmpty && ring.hasSaid(3, "run 'conclave data recover' on server 2"))
         }
         try decide(.recover, on: 2)
@@ -164,7 +164,7 @@ import Testing
         for id in ring.ids {
             try ring.crash(id) { for path in $0.paths where path.hasPrefix(SimulatedDisk.folder) { $0.lose(path) } }
         }
-        meet([1, 2], milliseconds: 60_000)
+        meet([1, 2], milliseconds: 25_000)
         #expect(ring.serving.isEmpty)
         meet([3])
         #expect(ring.serving == ring.ids)

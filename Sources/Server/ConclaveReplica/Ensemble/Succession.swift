@@ -15,6 +15,8 @@ struct Succession {
     /// - Parameter isUnused: whether no client has ever stored a node in this server's tree.
     func joins(_ other: HistorySummary, isUnused: () -> Bool) -> Bool {
         guard let fork = other.fork, let id = other.id, id != own.id else { return false }
+        // A server can name a history without having its data, if its files are corrupt or it has yet to fetch them.
+        guard let last = other.lastWrite, last.zxid > .zero else { return false }
         // An empty server finds a history that has a leader as it finds any other.
         if isEmpty { return fork.awaitsQuorum }
         // Two emptied servers may have begun a history before the recovered one was started.

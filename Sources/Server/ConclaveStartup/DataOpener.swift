@@ -47,7 +47,7 @@ package struct DataOpener<D: Disk> {
         if case let terms?? = decisions[.recover] {
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
-            try giveUp()
+            try giveUp(acceptsLoss: decisions.keys.contains(.acceptLoss))
         } else if decisions.keys.contains(.acceptLoss) {
             try prepareLoss(leavesEnsemble: decisions.keys.contains(.continueAlone))
         }
@@ -91,9 +91,10 @@ package struct DataOpener<D: Disk> {
             advice: "Remove their server.N lines; or, to stay a member, run: " + (try files.history().cancelCommand))
     }
 
-    private mutating func giveUp() throws(StorageError) {
+    /// - Parameter acceptsLoss: whether the server votes at once, although it has forgotten what it acknowledged.
+    private mutating func giveUp(acceptsLoss: Bool) throws(StorageError) {
         // The mark also shows that the disk has room for the empty files that follow.
-        try remember(mustSkip: false)
+        try remember(mustSkip: acceptsLoss)
         var warning: String?
         defer { if let warning { warnings.append(warning) } }
         try files.setAside(awaitsHistory: plan.hasOtherVoters) {

@@ -44,6 +44,9 @@ package struct DataOpener<D: Disk> {
         try files.checkLogs()
         let decisions = try takeDecisions()
         if decisions.keys.contains(.continueAlone), plan.hasOtherVoters { throw try otherVotersAreListed() }
+        if !plan.hasOtherVoters, !decisions.keys.contains(.continueAlone) {
+            try refuseFormerMember(Set(decisions.keys))
+        }
         if case let terms?? = decisions[.recover] {
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
@@ -89,6 +92,26 @@ package struct DataOpener<D: Disk> {
         StorageError(
             .layout, "this server is to continue alone, but its configuration lists other voters",
             advice: "Remove their server.N lines; or, to stay a member, run: " + (try files.history().cancelCommand))
+    }
+
+    /// Throws if a server that lists no other voter is a member whose epoch files no longer show that. It would lead
+    /// beside its ensemble.
+    private mutating func refuseFormerMember(_ decisions: Set<Decision>) throws(StorageError) {
+        let (history, givesUp) = (try files.history(), decisions.contains(.giveUp))
+        guard try files.currentEpoch() == 0 || givesUp else { return }
+        // A restore renames the epoch files last, so a crash can leave its data without them.
+        if !givesUp, let record = history.record, record.deployment == .ensemble, record.epoch > 0, record.met != [] {
+            throw history.missingVotersError
+        }
+        guard history.mark.hasJoined, !decisions.contains(.acceptLoss) else { return }
+        var loader = emptyLoader
+        guard try files.loadIntactPart(into: &loader).recovered.lastZxid <= .zero || givesUp else { return }
+        throw StorageError(
+            .layout,
+            "this server has been a member of an ensemble and would start without data, but its configuration lists no "
+                + "other voter",
+            advice: "Put the server.N lines back; or, to begin alone with an empty tree, run: "
+                + history.command(.acceptLoss))
     }
 
     /// - Parameter acceptsLoss: whether the server votes at once, although it has forgotten what it acknowledged.
@@ -248,6 +271,7 @@ package struct DataOpener<D: Disk> {
                 mark = mark.reaching(record.epoch, asMember: false)
             }
         }
+        if !plan.hasOtherVoters { mark.hasJoined = false }
         guard mark != history.mark else { return }
         do throws(StorageError) { try files.save(mark) } catch {
             // A server on a full disk must still start, so that it can purge. The next start writes the mark.

@@ -92,7 +92,8 @@ package struct MemberFiles<D: Disk> {
         try record(syncs: false, &volume) { $0.current = epoch...epoch }
         try takeOwnership(&volume)
         let mark = try EpochMark.read(in: directory, &volume)
-        if case let next = mark.reaching(epoch, asMember: true), next != mark {
+        let isMember = try HistoryRecord.read(in: directory.snapshots, &volume)?.deployment != .onlyVoter
+        if case let next = mark.reaching(epoch, asMember: isMember), next != mark {
             try next.publish(in: directory, &volume)
         }
         guard isHealing else { return }

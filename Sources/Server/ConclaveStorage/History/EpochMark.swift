@@ -13,7 +13,7 @@ package struct EpochMark: Equatable, Sendable {
 
     /// The highest epoch in which this directory has been used.
     package var highest: Int64 = 0
-    /// Whether the server has been a member of an ensemble that had a leader.
+    /// Whether the server has had a leader together with other voters, and has not started without them since.
     package var hasJoined = false
     /// Whether a decision may have dropped writes, so that the next epoch must be a ``FirstEpoch`` above `highest`.
     package var mustSkip = false

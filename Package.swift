@@ -335,7 +335,8 @@ let package = Package(
                 "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator", "ConclaveIdentity", "ConclaveBackup",
                 "ConclaveStartup",
             ],
-            path: "Tests/Simulation/ClusterSimulation", exclude: ["Exploration/README.md", "Specification/README.md"],
+            path: "Tests/Simulation/ClusterSimulation",
+            exclude: ["Enumeration/README.md", "Exploration/README.md", "Specification/README.md"],
             swiftSettings: pure),
         .target(
             name: "RecipeSimulation",

@@ -102,12 +102,14 @@ STAGES = [
         f"{SIMULATE} --recipes lock,group,services --profile absences --seeds 16",
         # In this run, attempts at a double barrier time out at a slow server.
         f"{SIMULATE} --replay 994 --profile none --recipes all --services --lines 1",
+        f"{SIMULATE} --operator --enumerate 2",
     ], needs=["release"]),
     Stage("planted", "gate", "the simulator finds every planted bug", [
         f"{SIMULATE} --planted",
         f"{SIMULATE} --recipes --planted",
         f"{SIMULATE} --services --planted --seeds 125",
         f"{SIMULATE} --operator --planted --seeds 1000",
+        f"{SIMULATE} --operator --enumerate 4 --planted",
     ], needs=["release"]),
     Stage("interop", "gate", "real processes beside Apache ZooKeeper, Curator and kazoo", [
         f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
@@ -182,6 +184,9 @@ STAGES = [
         f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"
         for options, seeds in SWEEPS.items()
     ], needs=["release"]),
+    Stage("operator-steps", "deep", "every sequence of up to four operator steps on three members keeps its promises", [
+        f"{SIMULATE} --operator --enumerate 4",
+    ], needs=["release"], limit_minutes=45),
     Stage("interop-slow", "deep", "the checks with real processes that take longest, and those beside earlier releases", [
         # In a shallow clone, the checks beside earlier releases would be skipped and the stage would pass.
         "git cat-file -e 272c13c || { echo 'This stage needs the history: run git fetch --unshallow.'; exit 1; }",

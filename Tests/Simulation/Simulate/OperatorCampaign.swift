@@ -8,6 +8,14 @@ struct OperatorCampaign {
 
     /// - Returns: whether every promise was kept, or each planted bug found.
     func run() async -> Bool {
+        let bug = arguments.planted.flatMap(OperatorBug.init(rawValue:))
+        let enumeration = EnumerationCampaign(jobs: arguments.jobs, planted: bug)
+        switch arguments.enumeration {
+        case .all(let depth) where arguments.wantsTable: return await enumeration.table(depth: depth)
+        case .all(let depth): return await enumeration.sweep(depth: depth)
+        case .one(let steps): return enumeration.replay(steps, lines: arguments.lines)
+        case nil: break
+        }
         if let seed = arguments.replay {
             let run = OperatorRun(seed: seed, planted: planted, keepsTrace: true)
             for line in run.trace.suffix(arguments.lines) { print(line) }

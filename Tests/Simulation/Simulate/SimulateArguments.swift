@@ -6,6 +6,11 @@ import RecipeSimulation
 
 /// What the command line asks for.
 struct SimulateArguments {
+    enum Enumeration {
+        case all(depth: Int)
+        case one([OperatorStep])
+    }
+
     /// How many of each profile.
     var seeds: UInt64 = 100
     var first: UInt64 = 1
@@ -20,6 +25,8 @@ struct SimulateArguments {
     var isEmbedded = false
     /// An operator handles disks and lists.
     var hasOperator = false
+    /// The operator's steps are enumerated, in place of runs from seeds.
+    var enumeration: Enumeration?
     /// The name of the bug; which bugs there are depends on the clients.
     var planted: String?
     /// Servers have small limits, and clients try them.
@@ -86,6 +93,8 @@ struct SimulateArguments {
         observers = try given.integer(SimulateOption.observers, in: 0...31)
         jobs = try given.integer(SimulateOption.jobs, in: 1...255) ?? jobs
         lines = try given.integer(SimulateOption.lines, in: 0...100_000_000) ?? lines
+        enumeration = try given.integer(SimulateOption.enumerate, in: 1...6).map { .all(depth: $0) }
+        if let names = given.text(SimulateOption.sequence) { enumeration = .one(try Self.steps(names)) }
         try refuseConflicts(among: SimulateOption.command.options.filter(given.has).map(\.name))
     }
 
@@ -111,7 +120,10 @@ struct SimulateArguments {
         if !explored.isEmpty, wantsTable || !others.isEmpty {
             throw UsageError("--explore goes only with --seconds and --planted NAME")
         }
-        let ofOperator = ["--operator", "--seeds", "--first", "--jobs", "--replay", "--lines", "--planted", "--help"]
+        if enumeration != nil, !hasOperator { throw UsageError("--enumerate and --sequence need --operator") }
+        let ofOperator =
+            ["--operator", "--jobs", "--lines", "--planted", "--help"]
+            + (enumeration == nil ? ["--seeds", "--first", "--replay"] : ["--enumerate", "--sequence"])
         if hasOperator, let other = options.first(where: { !ofOperator.contains($0) }) {
             throw UsageError("--operator does not go with \(other)")
         }
@@ -139,6 +151,7 @@ struct SimulateArguments {
 
     /// The bugs that can be planted.
     var bugs: [String] {
+        if enumeration != nil { return OperatorBug.allCases.map(\.rawValue) }
         if hasOperator { return OperatorRun.Bug.allCases.map(\.rawValue) }
         guard recipes != nil else { return PlantedBug.allCases.map(\.rawValue) }
         return RecipeBug.allCases.filter { $0.isOfServices == isServices }.map(\.rawValue)
@@ -155,6 +168,16 @@ struct SimulateArguments {
         }
         guard !families.isEmpty else { throw UsageError("--recipes \(text): expected names") }
         return families
+    }
+
+    private static func steps(_ text: String) throws(UsageError) -> [OperatorStep] {
+        var steps: [OperatorStep] = []
+        for name in text.split(separator: ",") {
+            guard let step = OperatorStep(name) else { throw UsageError("no step is called \(name)") }
+            steps.append(step)
+        }
+        guard steps.count <= 8 else { throw UsageError("--sequence takes at most 8 steps") }
+        return steps
     }
 
     private static func bounds(_ text: String) throws(UsageError) -> [ExplorationBounds] {

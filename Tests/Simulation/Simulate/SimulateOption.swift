@@ -55,6 +55,12 @@ enum SimulateOption {
     static let withOperator = OptionSpecification(
         "--operator", repeats: true,
         help: "an operator grows the ensemble and restores, swaps, copies, rolls back and wipes disks; no profiles")
+    static let enumerate = OptionSpecification(
+        "--enumerate", value: "DEPTH", repeats: true,
+        help: "with --operator, runs every sequence of up to DEPTH operator steps on three members")
+    static let sequence = OptionSpecification(
+        "--sequence", value: "STEPS", repeats: true,
+        help: "with --operator, runs one such sequence, such as wipe:1,wipe:2,recover:3, and prints its trace")
     static let specification = OptionSpecification(
         "--specification", value: "only", isValueOptional: true, repeats: true,
         help: "checks every step against the published model of ZAB; with `only` no other judge runs, "
@@ -74,7 +80,8 @@ enum SimulateOption {
         usage: "[OPTIONS]",
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
-            foreign, embedded, plainLocks, resize, damage, withOperator, specification, explore, seconds, planted,
+            foreign, embedded, plainLocks, resize, damage, withOperator, enumerate, sequence, specification, explore,
+            seconds, planted,
         ])
 
     static var help: String {
@@ -88,6 +95,7 @@ enum SimulateOption {
             ("  with --recipes", RecipeBug.allCases.filter { !$0.isOfServices }.map(\.rawValue)),
             ("  with --services", RecipeBug.allCases.filter(\.isOfServices).map(\.rawValue)),
             ("  with --operator", OperatorRun.Bug.allCases.map(\.rawValue)),
+            ("  with --enumerate", OperatorBug.allCases.map(\.rawValue)),
         ]
         return """
             simulate: \(command.summary).

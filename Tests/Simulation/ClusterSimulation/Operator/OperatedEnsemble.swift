@@ -5,7 +5,7 @@ import ConclaveSimulator
 import ConclaveStorage
 import ConclaveWire
 
-/// Five machines at two sites, their links and disks, in simulated time. It carries out what the servers ask for.
+/// Up to five machines at two sites, their links and disks, in simulated time. It carries out what the servers ask for.
 final class OperatedEnsemble {
     private struct Link {
         let port: PeerPort
@@ -13,9 +13,11 @@ final class OperatedEnsemble {
     }
 
     let settings: OperatorRun.Settings
-    let servers = (1...5).map(OperatedServer.init)
+    let servers: [OperatedServer]
     var random: SeededRandom
     private(set) var time: Int64 = 0
+    /// The wall clock at `time` 0, in milliseconds since 1970.
+    var wallOrigin: Int64 = 1_700_000_000_000
     /// Servers that nobody reaches.
     private(set) var away: [ServerID] = []
     /// What has happened, if somebody wants to read it.
@@ -23,17 +25,20 @@ final class OperatedEnsemble {
     private(set) var failure: (rule: String, text: String)?
     /// Takes what a server sends to a client.
     var onOutput: (OperatedServer, ConnectionID, [UInt8]) -> Void = { _, _, _ in }
+    /// Is called when a server has performed a storage request.
+    var onStored: (OperatedServer) -> Void = { _ in }
     /// The latest first.
     private var planned: [(time: Int64, work: () -> Void)] = []
     private var links: [(id: LinkID, link: Link)] = []
     private var serial: UInt64 = 0
 
-    init(_ settings: OperatorRun.Settings, random: SeededRandom) {
+    init(_ settings: OperatorRun.Settings, random: SeededRandom, machines: Int = 5) {
         self.settings = settings
+        servers = (1...machines).map(OperatedServer.init)
         self.random = random
     }
 
-    var moment: Moment { Moment(Instant(milliseconds: 1_000 + time), WallTime(milliseconds: 1_700_000_000_000 + time)) }
+    var moment: Moment { Moment(Instant(milliseconds: 1_000 + time), WallTime(milliseconds: wallOrigin + time)) }
 
     func note(_ text: @autoclosure () -> String) { if trace != nil { trace?.append("\(time) ms: " + text()) } }
 
@@ -94,11 +99,12 @@ final class OperatedEnsemble {
         return nil
     }
 
-    func stop(_ server: OperatedServer) {
+    /// - Parameter survival: what is left of unsynced data; `nil` leaves that to chance.
+    func stop(_ server: OperatedServer, leaving survival: Survival? = nil) {
         guard server.isRunning else { return }
         note("S\(server.id) is killed")
         let survivals: [Survival] = [.everything, .everything, .nothing, .some]
-        server.stop(survivals[random.index(below: survivals.count)], seed: random.next())
+        server.stop(survival ?? survivals[random.index(below: survivals.count)], seed: random.next())
         closeLinks(of: server)
     }
 
@@ -136,6 +142,7 @@ final class OperatedEnsemble {
     }
 
     private func store(_ order: StorageRequest, at server: OperatedServer) {
+        defer { onStored(server) }
         do {
             guard let report = try server.performer?.perform(order) else { return }
             server.replica?.handle(.stored(report), at: moment)

@@ -21,6 +21,9 @@ final class OperatedServer {
 
     let id: ServerID
     var manner = Manner.alone
+    var logDirectory = "/data"
+    /// Changes what a start has found on disk, to plant a bug.
+    var misread: (inout MemberData) -> Void = { _ in }
     var replica: ReplicaMachine?
     var performer: StoragePerformer<SimulatedDisk>?
     /// Grows with every stop: what was on its way to an earlier process does not reach this one.
@@ -80,7 +83,8 @@ final class OperatedServer {
         (server.digestEnabled, server.tickMilliseconds) = (tree.digestEnabled, OperatorRun.tickMilliseconds)
         (server.serverID, server.turnNanoseconds) = (UInt8(id.rawValue), nil)
         var loader = TreeLoader(options: tree, keepingRecent: settings.commitLogCount + 1)
-        let files = StoppedDirectory(disk: restingDisk, dataDirectory: "/data", logDirectory: "/data", options: storage)
+        let files = StoppedDirectory(
+            disk: restingDisk, dataDirectory: "/data", logDirectory: logDirectory, options: storage)
         var found = MemberData()
         let (store, loaded): (Store<SimulatedDisk>, DataTree)
         if case .aloneAsEarlierRelease = manner {
@@ -100,6 +104,7 @@ final class OperatedServer {
         if settings.planted == .forgetsClusterID || settings.planted == .keepsNothing {
             found.history.record?.claim = .unnamed
         }
+        misread(&found)
         var replica = machine(
             ServerMachine(options: server, tree: loaded, commandWords: [], at: moment), found,
             loader.recent.map { Proposal($0) }, settings, moment.now)
@@ -120,7 +125,8 @@ final class OperatedServer {
         }
         var options = EnsembleOptions(myID: id)
         (options.tickMilliseconds, options.commitLogCount) = (OperatorRun.tickMilliseconds, settings.commitLogCount)
-        (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (1_600, 20)
+        (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (settings.leaderTimeoutMilliseconds, 20)
+        (options.initLimit, options.syncLimit) = (settings.initLimit, settings.syncLimit)
         options.snapshotSizeFactor = settings.snapshotSizeFactor
         options.settings = MemberSettings(options, server.options)
         return ReplicaMachine(

@@ -16,14 +16,19 @@ package struct OperatorRun: Sendable {
 
     /// What a seed draws for all servers.
     struct Settings {
-        let planted: Bug?
-        let snapshotEvery: Int
-        let commitLogCount: Int
-        let snapshotSizeFactor: Double
-        let diskMilliseconds: Int64
+        var planted: Bug?
+        var initLimit: Int64 = 10
+        var syncLimit: Int64 = 5
+        var leaderTimeoutMilliseconds: Int64 = 1_600
+        var snapshotEvery = 1_000
+        var commitLogCount = 500
+        var snapshotSizeFactor = 0.33
+        var diskMilliseconds: Int64 = 0
         /// The servers at the other site, and how long a packet takes to get there.
-        let distant: [ServerID]
-        let distanceMilliseconds: Int64
+        var distant: [ServerID] = []
+        var distanceMilliseconds: Int64 = 1
+
+        init() {}
 
         init(_ random: inout SeededRandom, planted: Bug?) {
             self.planted = planted

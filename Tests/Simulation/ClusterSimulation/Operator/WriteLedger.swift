@@ -50,6 +50,13 @@ final class WriteLedger {
         clients.removeAll { $0.life != $0.server.life }
         clients.append(Client(server: server, life: server.life, connection: connection, write: writes.count))
         writes.append(Write(path: path, isStray: isStray))
+        let bytes = Self.session(creating: path)
+        server.replica?.received(bytes.span, on: connection, at: ensemble.moment)
+        ensemble.serve(server)
+    }
+
+    /// All that a client sends to open a session, create one node and close the session.
+    static func session(creating path: NodePath) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeConnectFrame(
             ConnectRequest(
@@ -60,8 +67,7 @@ final class WriteLedger {
             operation: .create2, path: path, data: [], acl: .open, flags: 0, timeToLiveMilliseconds: 0)
         writer.writeRequestFrame(xid: 1, .create(create))
         writer.writeRequestFrame(xid: 2, .closeSession)
-        server.replica?.received(writer.bytes.span, on: connection, at: ensemble.moment)
-        ensemble.serve(server)
+        return writer.bytes
     }
 
     private func received(_ bytes: [UInt8], on connection: ConnectionID, of server: OperatedServer) {

@@ -1,0 +1,27 @@
+/// Faults that earlier releases had in their recovery. The enumeration must find each of them.
+package enum OperatorBug: String, CaseIterable, Sendable {
+    /// After `accept-loss` the next leader takes the next epoch, so that tokens are issued again.
+    case reusesEpochs
+    /// Two members that have lost their `version-2` serve an empty tree at once.
+    case forgetsMembership
+    /// `continue-alone` takes effect although the start is refused.
+    case decidesBeforeRefusing
+    /// A restored member that lists only itself leads beside the others.
+    case restoresWithoutVoters
+    /// A member whose old configuration comes back starts without its moved logs.
+    case forgetsLogDirectory
+    /// A `give-up` that was pending during a restore sets the restored data aside.
+    case keepsDecisionAcrossRestore
+
+    /// The actions among which the bug is looked for. The restriction only saves time.
+    var actions: [OperatorStep.Action] {
+        switch self {
+        case .reusesEpochs: [.wipe, .acceptLoss, .startWithout]
+        case .forgetsMembership: [.wipeVersion2, .startWithout]
+        case .decidesBeforeRefusing: [.continueAlone, .cancel, .start]
+        case .restoresWithoutVoters: [.restoreAll, .listSelf, .listNone]
+        case .forgetsLogDirectory: [.moveLogs, .oldConfiguration, .startWithout]
+        case .keepsDecisionAcrossRestore: [.giveUp, .restore]
+        }
+    }
+}

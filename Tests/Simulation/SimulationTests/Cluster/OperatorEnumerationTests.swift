@@ -1,0 +1,36 @@
+import ClusterSimulation
+import TestLanes
+import Testing
+
+/// `simulate --operator --enumerate 4` runs the longer sequences.
+@Suite(.aside) struct OperatorEnumerationTests {
+    @Test("An ensemble keeps every promise, without an excuse, after any single step of an operator")
+    func singleSteps() async {
+        let report = await OperatorEnumeration(depth: 1).run()
+        #expect(report.failures.map { "\($0.sequence): \($0.broken)" } == [])
+        #expect(report.excused.isEmpty)
+        #expect(report.sequences > report.states && report.states > 10)
+    }
+
+    @Test(
+        "An ensemble keeps every promise, without an excuse, after a sequence that once broke one",
+        arguments: [
+            // Members joined a recovered history at a server that did not have its data.
+            "recover:1,start-only:1,move-logs:1",
+            // No epochs were skipped when one start carried out both decisions.
+            "give-up:1,accept-loss:1,start-without:2",
+            // A former member without epoch files led beside its ensemble.
+            "list-none:1,restore:1@6", "wipe-version-2:1,list-none:1", "give-up:1,list-self:1",
+        ])
+    func keptSequences(_ names: String) throws {
+        let steps = try names.split(separator: ",").map { try #require(OperatorStep($0)) }
+        let (_, excuses, broken) = OperatorEnumeration.replay(steps)
+        #expect(broken == nil && excuses.isEmpty, "simulate --operator --sequence \(names)")
+    }
+
+    @Test("The enumeration reports a refused start that has carried out its decision")
+    func plantedBug() async {
+        let report = await OperatorEnumeration(depth: 1, planted: .decidesBeforeRefusing).run()
+        #expect(report.failures.first?.broken.promise == .decisionsAreWhole)
+    }
+}

@@ -1,7 +1,7 @@
 import ConclaveSimulator
 
-/// Runs every sequence of operator steps up to a depth, breadth-first, and judges the state after each. Equal states are
-/// run once. A crash counts as a step of its own.
+/// Runs every sequence of operator steps up to a depth, breadth-first, and judges the state after each. Equal states
+/// are run once. A crash counts as a step of its own.
 package struct OperatorEnumeration: Sendable {
     package struct Report: Sendable {
         package var sequences = 0

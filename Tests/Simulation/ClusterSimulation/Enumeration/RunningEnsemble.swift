@@ -185,7 +185,8 @@ final class RunningEnsemble {
     }
 
     /// Applies the manual's assumption about the clock, but only if servers that can elect a leader have no file whose
-    /// epoch comes within the margin of the newest token. Otherwise the clock stays behind, and the margin must suffice.
+    /// epoch comes within the margin of the newest token. Otherwise the clock stays behind, and the margin must
+    /// suffice.
     private func advanceClockIfNoFileKnowsTheTokens(starting group: [Int]) {
         let running = servers.indices.filter { group.contains($0) || servers[$0].isRunning }.map { state.members[$0] }
         let listed = running.filter { $0.list == .all }
@@ -348,7 +349,11 @@ final class RunningEnsemble {
 
     private func excuseForLoss(of number: Int, by side: Side) -> Excuse? {
         if let excuse = excuseForIgnoring(number, by: side) { return excuse }
-        if excuseAlone(side) == .emptyServerListsItself { return .emptyServerListsItself }
+        // Empty members may follow such a server later, as they do when a single server grows into an ensemble.
+        let founder = side.members.map { state.members[$0] }.first {
+            $0.past == .beganAlone && ($0.list != .all || $0.files.id == side.history)
+        }
+        if founder != nil, state.ledger.writes[number].history != side.history { return .emptyServerListsItself }
         let heard = servers.indices.filter { servers[$0].isRunning && state.members[$0].list == .all }
         guard heard.allSatisfy({ state.members[$0].survivingWrites.isEmpty }) else { return nil }
         if heard.count == 3 { return .noDataLeft }

@@ -5,8 +5,8 @@ import ConclaveStartup
 import ConclaveStorage
 import ConclaveWire
 
-/// The state between two operator steps: three stopped members, a backup, old disk copies and the clients' writes. It is
-/// a value, so sequences with a common prefix share it.
+/// The state between two operator steps: three stopped members, a backup, old disk copies and the clients' writes. It
+/// is a value, so sequences with a common prefix share it.
 struct StoppedEnsemble: Sendable {
     /// 2027-01-01 00:00:00 UTC, in milliseconds since 1970.
     private static let firstDay: Int64 = 1_798_761_600_000
@@ -25,8 +25,8 @@ struct StoppedEnsemble: Sendable {
     private var openRestore: RestoreRecord?
     private var restores = 0
 
-    /// An ensemble that has had three leaders. The backup and the old copies are from the first leader's time, and member
-    /// 3 has missed the third leader and its writes.
+    /// An ensemble that has had three leaders. The backup and the old copies are from the first leader's time, and
+    /// member 3 has missed the third leader and its writes.
     static func initial(planted: OperatorBug?) -> StoppedEnsemble {
         var state = StoppedEnsemble().after(OperatorStep(.start))
         state.oldCopies = state.members.map(\.disk)

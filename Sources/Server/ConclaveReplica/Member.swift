@@ -231,7 +231,9 @@ struct Member: Sendable {
         history.greeted(with: greeting)
         change(&history)
         // A server that has only offered its vote to a recovered member must not claim to have replaced a history.
-        for voter in membership.otherVoters where log.currentEpoch > 0 { history.learnAncestors(from: elector.greeting(of: voter)) }
+        for voter in membership.otherVoters where log.currentEpoch > 0 {
+            history.learnAncestors(from: elector.greeting(of: voter))
+        }
         elector.greeting = history.greeting
         if let record = history.takeUnsaved() { storage.add(.saveHistory(record)) }
     }
@@ -260,7 +262,7 @@ struct Member: Sendable {
 
     /// Records the committed zxid in memory, and periodically on disk.
     mutating func noteCommitted(onDisk: Bool = true) {
-        if server.role.hasQuorum { history.served(through: log.committedThrough) }
+        if server.role.hasQuorum { history.served(through: log.committedThrough, now: now) }
         guard onDisk, !storage.isClosed, let zxid = history.takeCommittedToSave(isLast: storage.isStopping, now: now)
         else {
             return
@@ -320,14 +322,23 @@ struct Member: Sendable {
     func mayJoin(_ other: HistorySummary) -> Bool {
         let succession = Succession(
             own: summary, isEmpty: isEmpty || summary.id == nil && isHealing && soundness.isDamaged,
-            servesHolders: server.role.hasQuorum && server.tree.ephemeralCount > 0)
+            hasHolders: hasHolders, knowsLeader: advice.peers.contains { $0.hasLeader && $0.greeting.id != other.id })
         return succession.joins(other) { soundness == .whole && server.tree.isUnused }
+    }
+
+    /// Whether a session that owns ephemeral nodes may have been confirmed less than its timeout ago.
+    private var hasHolders: Bool {
+        let tree = server.tree
+        guard let longest = tree.sessionsWithEphemerals.compactMap({ tree.sessions[$0] }).max() else { return false }
+        return server.role.hasQuorum || now.milliseconds(since: history.lastServed) < longest
     }
 
     // MARK: First epochs
 
-    /// The highest epochs that the other voters have reported.
-    private var heardEpochs: [Int64] { membership.otherVoters.compactMap { elector.greeting(of: $0)?.knownEpoch } }
+    /// The highest epochs that the other servers have reported.
+    private var heardEpochs: [Int64] {
+        membership.configuration.members.compactMap { elector.greeting(of: $0.id)?.knownEpoch }
+    }
 
     /// The epoch above which this server, having been elected, chooses its own.
     var epochToExceed: Int64 {

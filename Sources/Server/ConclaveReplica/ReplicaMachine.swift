@@ -275,8 +275,7 @@ package struct ReplicaMachine: Sendable {
         case .otherHistory(let id, let server):
             if member.isHindered(by: server) { endReadOnly() }
             // An empty server has taken the id of a recovered history that never got a quorum.
-            if member.isEmpty, let (other, hasLeader) = member.elector.connectedGreeting(of: server), hasLeader
-            {
+            if member.isEmpty, let (other, hasLeader) = member.elector.connectedGreeting(of: server), hasLeader {
                 return join(other, of: server)
             }
             guard member.met(id, of: server), !member.storage.isStopping else { break }

@@ -76,7 +76,9 @@ package struct DataOpener<D: Disk> {
         var decisions: [Decision: DecisionTerms?] = [:]
         for pending in try files.pendingDecisions() {
             let rival = Decision.allCases.first { decisions.keys.contains($0) && $0.excludes(pending.decision) }
-            if let objection = pending.objection ?? rival.map({ "contradicts the decision \($0.rawValue)" }) {
+            if let objection = pending.objection(at: plan.time)
+                ?? rival.map({ "contradicts the decision \($0.rawValue)" })
+            {
                 try files.remove(pending.decision)
                 warnings.append("the decision \(pending.decision.rawValue) is dropped, because it \(objection)")
             } else {
@@ -105,7 +107,7 @@ package struct DataOpener<D: Disk> {
         }
         guard history.mark.hasJoined, !decisions.contains(.acceptLoss) else { return }
         var loader = emptyLoader
-        guard try files.loadIntactPart(into: &loader).recovered.lastZxid <= .zero || givesUp else { return }
+        if !givesUp, try files.loadIntactPart(into: &loader).recovered.lastZxid > .zero { return }
         throw StorageError(
             .layout,
             "this server has been a member of an ensemble and would start without data, but its configuration lists no "
@@ -136,6 +138,12 @@ package struct DataOpener<D: Disk> {
 
     /// Begins a new history with the intact part of this server's files, changed as a restore would change it.
     private mutating func recover(_ terms: DecisionTerms) throws(StorageError) {
+        if let member = plan.member, !member.configuration.isVoter(member.id) {
+            throw StorageError(
+                .layout, "this server is to be recovered, but it is no voter, so the others could not elect it",
+                advice: "List it as a participant in the configuration of every server; or run: "
+                    + (try files.history().cancelCommand))
+        }
         let copy = try SurvivingCopy(&files, loader: emptyLoader)
         try plan.checkVoters(of: copy.found, copy.tree)
         try remember(mustSkip: false)

@@ -146,7 +146,9 @@ import Testing
         small.snapshotEvery = 50
         for round in 0..<5 {
             let server = try await ZooKeeperServer.start(small)
-            #expect(server.startWarnings.isEmpty, "\(server.startWarnings)")
+            // Only the first start begins a history.
+            let warnings = server.startWarnings.map { $0.contains("begins a new history") }
+            #expect(warnings == (round == 0 ? [true] : []), "\(server.startWarnings)")
             let client = try RawClient.connected(port: server.port)
             try client.create("/round\(round)")
             var sent: [Int32] = []

@@ -22,9 +22,24 @@ private struct Scene {
     var file: String { folder + "/zoo.cfg" }
     var address: String { "http://127.0.0.1:\(server.adminPort ?? 0)" }
 
-    static func with(_ lines: String = "", _ body: (Scene) async throws -> Void) async throws {
+    /// - Parameter hasOneEpoch: whether the history goes on in the epoch of its first snapshot, as an earlier release's
+    ///   does. A later epoch would confirm that snapshot.
+    static func with(_ lines: String = "", hasOneEpoch: Bool = false, _ body: (Scene) async throws -> Void) async throws
+    {
         let folder = try TemporaryDirectory(prefix: "conclave")
         defer { folder.remove() }
+        if hasOneEpoch {
+            try await withServer { server in
+                try await withZooKeeperClient(connectedTo: server.connectString) { _ in }
+                for (name, place) in [("snapshot.0", "/data/version-2/"), ("log.1", "/logs/version-2/")] {
+                    try FileManager.default.createDirectory(
+                        atPath: folder.path + place, withIntermediateDirectories: true)
+                    try FileManager.default.copyItem(
+                        atPath: server.configuration.dataDirectory + "/version-2/" + name,
+                        toPath: folder.path + place + name)
+                }
+            }
+        }
         let text = """
             dataDir=\(folder.path)/data
             dataLogDir=\(folder.path)/logs
@@ -122,7 +137,7 @@ struct BackupMishapTests {
 
     @Test("The status fails for a backup that is too old, has nothing confirmed, or is none")
     func status() async throws {
-        try await Scene.with { scene in
+        try await Scene.with(hasOneEpoch: true) { scene in
             func check(_ limit: String, _ path: String = scene.backup) async -> Int32 {
                 await scene.tool.run("backup", "--status", path, "--max-lag", limit).status
             }
@@ -153,7 +168,8 @@ struct BackupMishapTests {
             #expect(try await scene.data(at: "/a", in: first) == [1])
             let advice = try #require(told.firstMatch(of: /--above \S+ --margin \d+/)).output.split(separator: " ")
             let next = await scene.tool.run(["restore", scene.backup, second, "--read-only"] + advice.map(String.init))
-            #expect(told.contains("(0x271000000001)") && next.output.contains("(0x4e2000000001)"))
+            let tokens = try [told, next.output].map { try #require(Int($0.firstMatch(of: /above (\d+) \(/)?.1 ?? "")) }
+            #expect(tokens[1] - tokens[0] == 10_000 << 32)
             #expect(next.output.contains("2,000,000 above"))
             // Restores with the same result are one history, and no others.
             _ = await scene.tool.run("restore", scene.backup, scene.folder + "/third", "--read-only")
@@ -177,8 +193,10 @@ struct BackupMishapTests {
             try PrivateFile.write("interrupted", to: volume + "/restoring.snapshot.5")
             #expect(await scene.tool.run(words).errors == "")
             let names = try files.contentsOfDirectory(atPath: volume).sorted()
-            #expect(
-                names == ["acceptedEpoch", "conclave.history", "currentEpoch", "lost+found", "snapshot.271000000001"])
+            #expect(names.dropLast() == ["acceptedEpoch", "conclave.history", "currentEpoch", "lost+found"])
+            let listed = await scene.tool.run("backup", "--list", scene.backup).output
+            let epoch = try #require(Int(listed.matches(of: /0x([0-9a-f]+)[0-9a-f]{8}/).last?.1 ?? "", radix: 16))
+            #expect(names.last == "snapshot.\(String(epoch + 10_000, radix: 16))00000001")
             #expect(await scene.tool.run(words).errors.contains("never overwrites"))
 
             #expect(await scene.tool.run("restore", scene.backup, new + "/alone").errors == "")

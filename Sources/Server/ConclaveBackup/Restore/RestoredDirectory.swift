@@ -61,7 +61,11 @@ package struct RestoredDirectory: Sendable {
     }
 
     /// Stages all files for `publish`, replacing any that an interrupted restore left behind.
-    package func stage(_ body: some SnapshotBody, as history: ClusterID, on disk: some Disk) throws(StorageError) {
+    ///
+    /// - Parameter source: the history of the backup, if it has a cluster id.
+    package func stage(_ body: some SnapshotBody, as history: ClusterID, from source: ClusterID?, on disk: some Disk)
+        throws(StorageError)
+    {
         var volume = Volume(disk: disk)
         let isInPlace = try volume.exists(folder)
         let (place, mark) = isInPlace ? (folder, Self.mark) : (staging, "")
@@ -71,10 +75,10 @@ package struct RestoredDirectory: Sendable {
         }
         let zxid = body.digest.zxid
         _ = try volume.write(body, to: PathText.join(place, mark + FileName.snapshot(zxid)))
-        try HistoryRecord(
-            .settled(history), serverID == nil ? .onlyVoter : .ensemble, epoch: Int64(zxid.epoch), met: others
-        )
-        .publish(as: mark + FileName.history, in: place, &volume)
+        var record = HistoryRecord(
+            .settled(history), serverID == nil ? .onlyVoter : .ensemble, epoch: Int64(zxid.epoch), met: others)
+        record.restoredFrom = source
+        try record.publish(as: mark + FileName.history, in: place, &volume)
         guard let serverID else { return }
         for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
             try volume.publish(Array("\(zxid.epoch)".utf8), as: mark + name, in: place)

@@ -85,7 +85,7 @@ extension ElectionMachine {
         if looking.settled[server] != ballot { resetResendBackoff(&looking, now: now) }
         looking.settled[server] = ballot
         phase = .looking(looking)
-        guard ballot.state == .leading || !awaitsNewerCopy else { return }
+        guard ballot.state == .leading || !awaitsOtherCopy else { return }
         let ballots = looking.ballots
         let settled = looking.settled
         if ballot.round == round, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),

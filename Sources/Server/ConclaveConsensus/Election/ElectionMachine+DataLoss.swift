@@ -26,8 +26,8 @@ extension ElectionMachine {
         case superseded
     }
 
-    /// The longest resend interval of a server that has lost data. It must poll, because it is not notified when the
-    /// others elect a leader.
+    /// The longest resend interval of a server that has lost data or has been recovered. It must poll, because it is
+    /// not notified when the others elect a leader or become ready to join it.
     static let recoveryResendMilliseconds: Int64 = 500
 
     package var hasForgotten: Bool { memory != .whole && memory != .empty && memory != .new }
@@ -37,7 +37,8 @@ extension ElectionMachine {
     func permittedVote(_ own: Vote) -> Vote {
         guard hasForgotten else { return own }
         return Vote(
-            leader: options.myID, zxid: QuorumPacket.noZxid, peerEpoch: memory == .lost(hadHistory: true) || memory == .borrowed ? 1 : 0)
+            leader: options.myID, zxid: QuorumPacket.noZxid,
+            peerEpoch: memory == .lost(hadHistory: true) || memory == .borrowed ? 1 : 0)
     }
 
     /// The description of this server's history that is attached to each of its votes.
@@ -46,7 +47,9 @@ extension ElectionMachine {
         greeting?.lastWrite = greetings.lastWrite
         // Pass on that a single voter wrote the history, because this server may relay the vote for that voter.
         if peerHistories.hadOneVoter { greeting?.hadOneVoter = true }
-        if memory == .borrowed || memory == .whole || memory == .superseded { greeting?.end = peerHistories.ownVote.end }
+        if memory == .borrowed || memory == .whole || memory == .superseded {
+            greeting?.end = peerHistories.ownVote.end
+        }
         return greeting
     }
 
@@ -90,11 +93,14 @@ extension ElectionMachine {
         return true
     }
 
-    /// Whether this server's history has been recovered from a copy that lacks writes which another voter has shown. It
-    /// gets no leader until the operator has decided between the two copies, even while that voter is stopped for that.
-    var awaitsNewerCopy: Bool {
+    /// Whether this server's history has been recovered although another voter has newer writes, or has had a leader
+    /// since, on which holders may rely. The recovered history gets no leader until that voter has left the earlier one,
+    /// even while the voter is stopped for the operator's decision.
+    var awaitsOtherCopy: Bool {
         guard let fork = greetings.awaitedFork else { return false }
-        return peers.contains { greetings.last(of: $0.id)?.hasWrites(after: fork) == true }
+        return peers.contains {
+            greetings.last(of: $0.id)?.hasWrites(after: fork) == true || greetings.hasServed($0.id, in: fork.parent)
+        }
     }
 
     /// Whether another voter is part of every quorum, and so has everything that was acknowledged.
@@ -118,7 +124,7 @@ extension ElectionMachine {
     /// Whether the proposed candidate has the history that this server has heard of. If not, a warning may be logged
     /// once.
     mutating func mayElect(_ proposal: Vote) -> Bool {
-        guard !awaitsNewerCopy else { return false }
+        guard !awaitsOtherCopy else { return false }
         if peerHistories.allows(proposal) { return true }
         let isComing = peers.allSatisfy { $0.isReachable == true }
         if !isComing, peerHistories.furthest != .empty, !exchange(&peerHistories.hasLoggedWait, with: true) {

@@ -237,7 +237,8 @@ package struct ElectionMachine: Sendable {
             hasWithdrawn = true
             return begin(Self.standingAside(looking.own), now: now)
         }
-        let limit = hasForgotten ? Self.recoveryResendMilliseconds : options.electionMaximumMilliseconds
+        let polls = hasForgotten || greetings.awaitedFork != nil
+        let limit = polls ? Self.recoveryResendMilliseconds : options.electionMaximumMilliseconds
         let wait = looking.resendMilliseconds
         looking.resendMilliseconds = wait > limit / 2 ? limit : wait * 2
         looking.resendAt = now.advanced(byMilliseconds: looking.resendMilliseconds)

@@ -9,14 +9,28 @@ struct Greetings: Sendable {
     /// The latest greeting from each other server.
     private var heard: [(server: ServerID, greeting: HistorySummary, hasLeader: Bool)] = []
 
+    /// The servers that have had a leader in the history which they still have.
+    private var served: [(server: ServerID, id: ClusterID)] = []
+
     mutating func hear(_ notification: ElectionNotification, from server: ServerID) {
         own?.meet(server)
         heard.removeAll { $0.server == server }
+        let hasLeader = notification.state == .leading || notification.state == .following
+        served.removeAll { $0.server == server && (hasLeader || $0.id != notification.greeting?.id) }
         guard let greeting = notification.greeting else { return }
-        heard.append((server, greeting, notification.state == .leading || notification.state == .following))
+        heard.append((server, greeting, hasLeader))
+        if hasLeader, let id = greeting.id { served.append((server, id)) }
     }
 
-    mutating func forget(unless isListed: (ServerID) -> Bool) { heard.removeAll { !isListed($0.server) } }
+    mutating func forget(unless isListed: (ServerID) -> Bool) {
+        heard.removeAll { !isListed($0.server) }
+        served.removeAll { !isListed($0.server) }
+    }
+
+    /// Whether `server` has been heard with a leader in the history `id`, and has not left that history since.
+    func hasServed(_ server: ServerID, in id: ClusterID?) -> Bool {
+        served.contains { $0.server == server && $0.id == id }
+    }
 
     /// Returns the cluster id in `greeting` if it differs from this server's id.
     func rival(in greeting: HistorySummary?) -> ClusterID? {

@@ -12,6 +12,8 @@ struct HistoryTracker: Sendable {
     private var committed = Zxid.zero
     private var noted = Zxid.zero
     private var nextNote = Instant.start
+    /// When this server last had a quorum. It may have had one until just before it started.
+    private(set) var lastServed = Instant.start
     private var random = SeededRandom(seed: 0)
     /// Whether a digest mismatch has shown that the tree is corrupt.
     var isTreeCorrupt = false
@@ -35,7 +37,7 @@ struct HistoryTracker: Sendable {
     ///   - last: where the log ends.
     ///   - others: the other voters.
     init(_ data: MemberData, last: Zxid, others: [ServerID], now: Instant) {
-        (stored, floor) = (data.history, EpochFloor(data.history))
+        (stored, floor, lastServed) = (data.history, EpochFloor(data.history), now)
         (saved, committed, noted) = (stored.record, stored.committed, stored.committed)
         random = SeededRandom(seed: stored.seed)
         // Only standalone servers write in epoch 0.
@@ -177,7 +179,10 @@ struct HistoryTracker: Sendable {
     // MARK: The committed zxid
 
     /// Records that the history is committed up to `zxid`.
-    mutating func served(through zxid: Zxid) { if zxid.counter != 0 { committed = zxid } }
+    mutating func served(through zxid: Zxid, now: Instant) {
+        lastServed = now
+        if zxid.counter != 0 { committed = zxid }
+    }
 
     /// Returns the committed zxid to write to disk if it has changed, at most once a second or at shutdown.
     mutating func takeCommittedToSave(isLast: Bool, now: Instant) -> Zxid? {

@@ -43,11 +43,18 @@ struct RecoveryAdvice {
     /// - Parameter successor: the history that has replaced this server's, if any.
     func onMismatch(successor: ClusterID?) -> String? {
         // An empty server that waits for a recovered member has no copy to choose.
-        guard own.hasData || successor != nil else { return nil }
-        let rivals = peers.filter { $0.greeting.id != nil && $0.greeting.id != own.id && ($0.greeting.hasData || $0.hasLeader) }
+        guard own.hasData || successor != nil || peers.contains(where: \.hasLeader) else { return nil }
+        let rivals = peers.filter {
+            $0.greeting.id != nil && $0.greeting.id != own.id && ($0.greeting.hasData || $0.hasLeader)
+        }
         let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
         guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id
         else {
+            if own.fork?.awaitsQuorum == true {
+                return
+                    "it was recovered, and waits for members that had newer writes or a leader. Start the servers that are "
+                    + "down. If they are gone for good, restart this server. \(Self.page)"
+            }
             return successor.map {
                 "history \($0) has replaced its history, and no server that answers has that one. Start the servers "
                     + "that are down (docs/Recovery.md). If that history is gone for good, choose the server with the "
@@ -57,8 +64,9 @@ struct RecoveryAdvice {
         let sides =
             "its history is \(ownID) (\(own.lastText)), and server \(rival.server) has history \(id) "
             + "(\(rival.greeting.lastText)). "
-        guard rival.greeting.hasData else {
-            return sides + "That history has no transaction (docs/Recovery.md). To replace it with this one, \(recoverHere)"
+        guard rival.greeting.hasData || !own.hasData else {
+            return sides
+                + "That history has no transaction (docs/Recovery.md). To replace it with this one, \(recoverHere)"
         }
         if let fork = rival.greeting.fork, own.hasWrites(after: fork), !rival.hasLeader {
             return sides
@@ -70,9 +78,15 @@ struct RecoveryAdvice {
                 + "Server \(rival.server) has newer writes than the copy from which this server was recovered. "
                 + "To keep them, run 'conclave data recover' on server \(rival.server) and restart it. \(Self.page)"
         }
-        if own.ancestors.contains(id) || !rival.hasLeader && successor != id && own.isNewer(than: rival.greeting) {
-            return sides + "This server has the newer history. Start the servers that are down. To keep this history, "
-                + "run 'conclave data give-up' on each server that has \(id). \(Self.page)"
+        let keepOwn = "To keep this history, run 'conclave data give-up' on each server that has \(id). \(Self.page)"
+        if own.ancestors.contains(id) || own.fork?.awaitsQuorum == true && own.fork?.parent == id && !rival.hasLeader {
+            return sides + "This history replaces that one. " + keepOwn
+        }
+        // The operator has chosen a recovered history, whatever the times say.
+        if !rival.hasLeader, successor != id, rival.greeting.fork == nil, own.isNewer(than: rival.greeting) {
+            return sides
+                + "Start the servers that are down. The later write does not show which history you need, because "
+                + "servers that have lost their data may have begun a new one. " + keepOwn
         }
         let state =
             if let fork = rival.greeting.fork, own.hasWrites(after: fork) {

@@ -9,8 +9,10 @@ struct Succession {
     let own: HistorySummary
     /// Whether this server has neither a transaction nor a cluster id of its own.
     let isEmpty: Bool
-    /// Whether this server is serving clients that may hold locks.
-    let servesHolders: Bool
+    /// Whether clients may still rely on locks that they hold in this server's history.
+    let hasHolders: Bool
+    /// Whether a connected voter has a leader in a history other than the recovered one.
+    let knowsLeader: Bool
 
     /// - Parameter isUnused: whether no client has ever stored a node in this server's tree.
     func joins(_ other: HistorySummary, isUnused: () -> Bool) -> Bool {
@@ -18,7 +20,7 @@ struct Succession {
         // A server can name a history without having its data, if its files are corrupt or it has yet to fetch them.
         guard let last = other.lastWrite, last.zxid > .zero else { return false }
         // An empty server finds a history that has a leader as it finds any other.
-        if isEmpty { return fork.awaitsQuorum }
+        if isEmpty { return fork.awaitsQuorum && !knowsLeader }
         // Two emptied servers may have begun a history before the recovered one was started.
         guard own.copy.id == fork.parent else { return own.id != nil && own.fork == nil && isUnused() }
         guard !own.hasWrites(after: fork) else { return false }
@@ -27,8 +29,8 @@ struct Succession {
         if let ownFork = own.fork, ownFork.awaitsQuorum, !other.hasWrites(after: ownFork) {
             return id.rawValue > own.id?.rawValue ?? 0
         }
-        // A history that still has a leader has not lost its majority, and its holders rely on their sessions.
-        return !servesHolders
+        // The recovered history has ended all sessions, so it would grant those locks again.
+        return !hasHolders
     }
 }
 

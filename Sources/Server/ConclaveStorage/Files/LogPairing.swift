@@ -32,8 +32,9 @@ struct LogPairing: Equatable {
         let theirs = try read(PathText.join(directory.logs, FileName.logOwner), &volume)
         if let theirs, theirs.owner != own.owner {
             throw StorageError(
-                .corrupt, file: directory.logs, "these logs belong to another data directory than \(directory.root)",
-                advice: "Mount the volume of this server's logs, and check dataLogDir")
+                .layout, file: directory.logs, "these logs belong to another data directory than \(directory.root)",
+                advice:
+                    "Mount the volume of this server's logs, and check dataLogDir; or move these logs out of the way")
         }
         guard (theirs?.moves ?? -1) < own.moves, try directory.logFiles(&volume).isEmpty else { return }
         throw StorageError(

@@ -43,7 +43,7 @@ package enum Decision: String, CaseIterable, Sendable {
 ///
 /// ```
 /// "CNCLDCSN" | int version, 1 | long cluster id, 0 for none | long current epoch | long above | long margin
-/// | int count | string id path … | int Adler-32 of the bytes before
+/// | long deadline, 0 for none | int count | string id path … | int Adler-32 of the bytes before
 /// ```
 package struct DecisionTerms: Equatable, Sendable {
     private static let magic: Int64 = 0x434E_434C_4443_534E
@@ -56,10 +56,18 @@ package struct DecisionTerms: Equatable, Sendable {
     package var above = Zxid.zero
     /// How far sequence numbers are advanced.
     package var margin: Int64 = 0
+    /// When a decision about a running server lapses, so that an unplanned restart does not carry it out much later.
+    package var deadline: WallTime?
     /// The subtrees whose counters issue unique ids.
     package var idPaths: [NodePath] = []
 
     package init() {}
+
+    /// Keeps the protection of an earlier decision that this one replaces.
+    package mutating func include(_ earlier: DecisionTerms) {
+        (above, margin) = (max(above, earlier.above), max(margin, earlier.margin))
+        idPaths += earlier.idPaths.filter { !idPaths.contains($0) }
+    }
 
     /// Returns `nil` if the file is missing, empty or corrupt.
     static func read<D: Disk>(_ path: String, _ volume: inout Volume<D>) throws(StorageError) -> DecisionTerms? {
@@ -69,6 +77,7 @@ package struct DecisionTerms: Equatable, Sendable {
                 ClusterID(rawValue: try reader.readInt64()), try reader.readInt64()
             )
             (terms.above, terms.margin) = (Zxid(rawValue: try reader.readInt64()), try reader.readInt64())
+            if case let time = try reader.readInt64(), time != 0 { terms.deadline = WallTime(milliseconds: time) }
             for _ in 0..<max(0, try reader.readInt32()) {
                 terms.idPaths.append(NodePath(utf8: try reader.readBuffer() ?? []))
             }
@@ -79,6 +88,7 @@ package struct DecisionTerms: Equatable, Sendable {
     var bytes: [UInt8] {
         SealedFile.bytes(magic: Self.magic) { writer in
             for number in [clusterID?.rawValue ?? 0, currentEpoch, above.rawValue, margin] { writer.writeInt64(number) }
+            writer.writeInt64(deadline?.milliseconds ?? 0)
             writer.writeInt32(Int32(idPaths.count))
             for path in idPaths { writer.writeBuffer(path.utf8) }
         }

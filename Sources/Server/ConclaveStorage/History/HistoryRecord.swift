@@ -17,6 +17,7 @@ import ConclaveWire
 ///     ids      see ``HistorySummary/ancestors``       ┘ ignore both
 ///     int      the successor's epoch                   ┐
 ///     boolean  whether a server has begun the history  │ optional, as above
+///     long     the id of the backup's history, or 0    │
 ///     fork     see ``HistoryFork``                     ┘
 ///     int      Adler-32 of the bytes before
 /// ```
@@ -48,6 +49,9 @@ package struct HistoryRecord: Equatable, Sendable {
     /// Whether a server is known to have begun this history. Its epoch may then lie as far above an unrelated backup as
     /// the epoch of a restore from that backup would.
     package var isBegunByServer = false
+    /// The history of the backup from which this one was restored. A restore does not replace that history, because a
+    /// single restored member must not stop a healthy ensemble.
+    package var restoredFrom: ClusterID?
     /// Where this history began, if `conclave data recover` has begun it.
     package var fork: HistoryFork?
 
@@ -69,7 +73,7 @@ package struct HistoryRecord: Equatable, Sendable {
 
     /// The ancestors of a history that replaces this one.
     package var ancestorsOfSuccessor: [ClusterID] {
-        (ancestors + [claim.id].compactMap(\.self)).suffix(HistorySummary.ancestorLimit)
+        (ancestors + [restoredFrom, claim.id].compactMap(\.self)).suffix(HistorySummary.ancestorLimit)
     }
 
     /// Returns `nil` if the file is missing or corrupt. The server then learns the cluster id again from a leader.
@@ -88,6 +92,7 @@ package struct HistoryRecord: Equatable, Sendable {
         record.ancestors = try HistorySummary.readAncestors(&reader)
         guard reader.remaining > 0 else { return record }
         (record.successorEpoch, record.isBegunByServer) = (Int64(try reader.readInt32()), try reader.readBool())
+        record.restoredFrom = ClusterID(rawValue: try reader.readInt64())
         record.fork = try HistoryFork.read(&reader)
         return record
     }
@@ -105,13 +110,14 @@ package struct HistoryRecord: Equatable, Sendable {
             writer.writeInt32(Int32(clamping: epoch))
             HistorySummary.write(met, into: &writer)
             trail.encode(into: &writer)
-            let hasThirdPart = successorEpoch > 0 || isBegunByServer || fork != nil
+            let hasThirdPart = successorEpoch > 0 || isBegunByServer || restoredFrom != nil || fork != nil
             guard successor != nil || !ancestors.isEmpty || hasThirdPart else { return }
             writer.writeInt64(successor?.rawValue ?? 0)
             HistorySummary.write(ancestors: ancestors, into: &writer)
             guard hasThirdPart else { return }
             writer.writeInt32(Int32(clamping: successorEpoch))
             writer.writeBool(isBegunByServer)
+            writer.writeInt64(restoredFrom?.rawValue ?? 0)
             HistoryFork.write(fork, into: &writer)
         }
     }

@@ -10,6 +10,14 @@ package struct PendingDecisions<D: Disk> {
         package let terms: DecisionTerms?
         /// Why the decision no longer applies, as the end of a sentence that begins with "it"; `nil` if it applies.
         package let objection: String?
+
+        /// Returns ``objection``, or the objection that the decision has lapsed.
+        package func objection(at time: WallTime) -> String? {
+            guard objection == nil, let deadline = terms?.deadline, time.milliseconds > deadline.milliseconds else {
+                return objection
+            }
+            return "was recorded while the server was running, and the server was not restarted in time"
+        }
     }
 
     private let directory: DataDirectory

@@ -66,11 +66,19 @@ package struct StoppedDirectory<D: Disk> {
 
     /// Loads the newest intact snapshot and the intact transactions that follow it. The result has the zxid -1 if no
     /// snapshot is intact.
+    ///
+    /// - Throws: `.layout` for another directory's logs, and `.missing` if the volume of the logs may only be unmounted
+    ///   and the operator has not accepted their loss.
     package mutating func loadIntactPart(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
+        do throws(StorageError) { try LogPairing.check(directory, &volume) } catch {
+            guard error.isDamage, try Decision.acceptLoss.isPending(in: directory, &volume) else { throw error }
+        }
         var (data, loader) = (MemberData(), DataLoader<D>(directory, options))
         let boundaries = try MemberRecord.read(in: directory.snapshots, &volume)?.epochBoundaries ?? EpochBoundaries()
         let salvage = Salvage<D>(directory: directory, options: options)
-        if let part = try salvage.intactPrefix(into: &target, &loader, boundaries, &volume) {
+        if try volume.exists(directory.snapshots),
+            let part = try salvage.intactPrefix(into: &target, &loader, boundaries, &volume)
+        {
             (data.recovered.lastZxid, data.recovered.snapshotTime) = (part.end, part.snapshotTime)
         }
         let current = try currentEpoch()

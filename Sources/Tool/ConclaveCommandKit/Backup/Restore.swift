@@ -50,7 +50,11 @@ package struct Restore {
         var reader = try BackupReader(folder, checksDigests: checksDigests)
         for target in targets { try target.checkIsFree(on: disk) }
         let before = try folder.record()
-        let (snapshot, report) = try reader.restore(order)
+        let snapshot: TreeSnapshot
+        var report: RestoreReport
+        (snapshot, report) = try reader.restore(order)
+        // The restored servers will skip to the clock's epoch, and the next restore must lie above that one too.
+        report.record.epoch = max(report.record.epoch, FirstEpoch.choose(above: nil, at: SystemClock.wallTime()))
         try Task.checkCancellation()
         guard try approve(report) else { return report }
 
@@ -67,7 +71,8 @@ package struct Restore {
             seed: UInt64(bitPattern: snapshot.digest.digest.value ^ (try folder.history()?.rawValue ?? 0)))
         var random = SeededRandom(seed: origin.next() ^ UInt64(bitPattern: snapshot.digest.zxid.rawValue))
         let history = ClusterID(random: random.next())
-        for target in targets { try target.stage(snapshot, as: history, on: disk) }
+        let source = try folder.history()
+        for target in targets { try target.stage(snapshot, as: history, from: source, on: disk) }
         do throws(StorageError) { if records { try folder.publish(report.record) } } catch {
             throw Self.unrecordable(error)
         }

@@ -10,10 +10,13 @@ package enum DataTool: ToolCommand {
     static let logDirectory = OptionSpecification(
         "--log-dir", value: "DIRECTORY", offers: .directories, help: "the server's dataLogDir, if it has one")
     static let whileRunning = OptionSpecification(
-        "--while-running", help: "record a decision while the server runs, as in a container; then restart it")
+        "--while-running", help: "record a decision while the server runs, as in a container; restart it within an hour"
+    )
 
     static let dryRun = OptionSpecification(
         "--dry-run", short: "-n", help: "show what recover would do, and record nothing")
+    /// How long a decision about a running server waits for the restart.
+    private static let restartMilliseconds: Int64 = 3_600_000
     private static let recoverOptions = [NumberOptions.ids, NumberOptions.margin, NumberOptions.above, dryRun]
 
     package static let specification = CommandSpecification(
@@ -54,7 +57,7 @@ package enum DataTool: ToolCommand {
             throw UsageError("\(option.name) belongs to 'conclave data recover'")
         }
         let numbers = try NumberOptions(arguments, isDry: arguments.has(dryRun))
-        let (data, logs) = try directories(arguments, context)
+        let ((data, logs), now) = (try directories(arguments, context), SystemClock.wallTime())
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs, disk: FileDisk())
         var decisions = PendingDecisions(dataDirectory: data, disk: FileDisk())
         var rows = [["data directory", data.visible()]] + (logs == data ? [] : [["log directory", logs.visible()]])
@@ -63,6 +66,11 @@ package enum DataTool: ToolCommand {
             if !arguments.has(whileRunning), !arguments.has(dryRun) { try refuseRunningServer(in: data, logs) }
             var terms = DecisionTerms()
             (terms.idPaths, terms.margin, terms.above) = (numbers.idPaths, numbers.margin, numbers.above)
+            if arguments.has(whileRunning) {
+                terms.deadline = WallTime(milliseconds: now.milliseconds + restartMilliseconds)
+            }
+            let earlier = try decisions.all().first { $0.decision == decision && $0.objection(at: now) == nil }
+            if let earlier = earlier?.terms { terms.include(earlier) }
             if decision == .recover { rows += try preview(terms, numbers, data, logs) }
             if decision == .continueAlone, rows.contains(where: DataSummary.reportsDamage),
                 try !decisions.all().contains(where: { $0.decision == .acceptLoss })
@@ -82,7 +90,7 @@ package enum DataTool: ToolCommand {
         }
         var effects = try decisions.all().map { pending in
             "\(pending.decision.rawValue): "
-                + (pending.objection.map { "the server drops this decision, because it \($0)" }
+                + (pending.objection(at: now).map { "the server drops this decision, because it \($0)" }
                     ?? effect(of: pending.decision))
         }
         if try decisions.isInterrupted() {

@@ -76,7 +76,8 @@ package enum RestoreTool: ToolCommand {
         }
         rows.append(["written", isDry ? "nothing" : targets.map(\.path).joined(separator: ", ")])
         if !isDry, !restore.records {
-            let options = "--above \(report.zxid) --margin \(order.margin + RestoreOptions().margin)"
+            let above = Zxid(epoch: UInt32(clamping: report.record.epoch), counter: 1)
+            let options = "--above \(above) --margin \(order.margin + RestoreOptions().margin)"
             rows.append(["not noted", "give the next restore from this backup \(options), or numbers repeat"])
         }
         if !isDry, let owner = restore.doubtfulOwner {

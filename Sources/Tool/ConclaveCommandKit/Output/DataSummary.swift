@@ -10,8 +10,13 @@ enum DataSummary {
     static func rows(_ files: inout LiveDataReader<FileDisk>, _ history: HistoryRecord?) -> [[String]] {
         var rows = [["cluster id", history?.claim.settledID?.description ?? "none"]]
         if let parent = history?.ancestors.last { rows.append(["replaces", "\(parent)"]) }
-        if history?.fork?.awaitsQuorum == true {
-            rows.append(["recovered", "this server waits for the other members"])
+        if let fork = history?.fork, fork.awaitsQuorum {
+            // The zxid of the new snapshot says nothing about the data, so it must not win a comparison between servers.
+            let time = fork.last.time.map { DateText.zoned($0.milliseconds) } ?? "unknown: no log holds it"
+            return rows + [
+                ["recovered", "this server waits for the other members"], ["last zxid", "\(fork.last.zxid)"],
+                ["its time", time],
+            ]
         }
         if let successor = history?.successor { rows.append(["replaced by", "\(successor), so this copy is stale"]) }
         defer { files.close() }

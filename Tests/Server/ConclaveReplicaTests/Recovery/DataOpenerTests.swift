@@ -77,6 +77,16 @@ import Testing
         #expect(server.warnings.count == 1 && server.warnings[0].contains("\(decision.rawValue) is dropped"))
     }
 
+    @Test("A decision about a running server lapses if the restart comes too late")
+    mutating func lapsed() throws {
+        try server.write("a")
+        var (decisions, terms) = (PendingDecisions(dataDirectory: "/data", disk: server.disk), DecisionTerms())
+        terms.deadline = WallTime(milliseconds: server.time.milliseconds - 1)
+        try decisions.record(.giveUp, terms)
+        server.disk = decisions.disk
+        #expect(try server.write("b").before == ["a"] && server.warnings[0].contains("give-up is dropped"))
+    }
+
     @Test(
         "A refused start of a member's files changes none of them",
         arguments: [Decision.continueAlone, .acceptLoss, .recover])

@@ -38,13 +38,29 @@ import Testing
         #expect(#expect(throws: StorageError.self) { try server.open(logs: "/logs") }?.code == .missing)
     }
 
-    @Test("The logs of another data directory are refused")
-    mutating func foreignLogs() throws {
+    @Test("A recovery without the volume of the logs is refused until the operator accepts their loss")
+    mutating func unmounted() throws {
+        try server.write("a", logs: "/logs")
+        try server.disk.record(.recover)
+        try server.write("b", logs: "/logs")
+        server.lose(under: "/logs/")
+        try server.disk.record(.recover)
+        let error = #expect(throws: StorageError.self) { try server.open(logs: "/logs") }
+        #expect(error?.description.contains("Mount the volume") == true)
+        try server.disk.record(.acceptLoss)
+        #expect(try server.write("c", logs: "/logs").before == ["a"])
+    }
+
+    @Test(
+        "The logs of another data directory are refused, whatever the decision",
+        arguments: [nil, Decision.recover, .acceptLoss])
+    mutating func foreignLogs(decision: Decision?) throws {
         try server.write("a", logs: "/logs")
         var other = server
         other.disk = SimulatedDisk()
         try other.write("b", logs: "/logs")
         for (path, bytes) in other.files where path.hasPrefix("/logs/") { server.disk.put(bytes ?? [], at: path) }
+        if let decision { try server.disk.record(decision) }
         let error = #expect(throws: StorageError.self) { try server.open(logs: "/logs") }
         #expect(error?.description.contains("belong to another data directory") == true)
     }

@@ -3,6 +3,7 @@ import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
+import ConclaveWire
 import TestLanes
 import Testing
 
@@ -132,6 +133,33 @@ import Testing
         try decide(.giveUp, on: 1)
         meet([1])
         #expect(ring.allServe(1...6))
+    }
+
+    @Test("A member whose tree has a holder joins only a session timeout after the ensemble has last served")
+    mutating func holder() throws {
+        meet(ring.ids)
+        let leader = try #require(ring.leader)
+        let (connection, answer) = try ring.greet(leader, .new())
+        ring.send(.create("/lock", [], flags: 1), xid: 1, on: connection, at: leader)
+        try #require(try ring.reply(connection)?.error == .ok)
+        let others = ring.ids.filter { $0 != leader }
+        try decide(.recover, on: others[0])
+        ring.advance(milliseconds: 500)
+        try ring.crash(leader) { $0 = SimulatedDisk() }
+        ring.advance(milliseconds: Int64(try #require(answer).timeoutMilliseconds) - 1_000)
+        #expect(ring.serving.isEmpty)
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("An emptied member of five follows the leader, although the command was run on another member by mistake")
+    mutating func mistakeAmongFive() throws {
+        ring = try ReplicaRing.written(5)
+        try decide(.recover, on: 1)
+        try ring.write(5...5)
+        try ring.crash(2) { $0 = SimulatedDisk() }
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.serving == [2, 3, 4, 5] && ring.shows(5, at: 2))
     }
 
     @Test("The command on two members with the same data ends in one ensemble")

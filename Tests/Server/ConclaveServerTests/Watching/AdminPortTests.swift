@@ -117,7 +117,7 @@ import Testing
             let proofs = [nil, "other x", "x509", "digest super:wrong", "ip", root, root]
             let answers = try proofs.map { try admin.ask("/commands/snapshot", as: $0) }
             #expect(answers.map(\.status) == [401, 401, 401, 403, 403, 200, 429])
-            #expect(answers[5].text.contains("last_zxid: 0x2") && answers[5].text.contains("/kept"))
+            #expect(answers[5].text.contains(/last_zxid: 0x[0-9a-f]+00000002\b/) && answers[5].text.contains("/kept"))
             #expect(try admin.metrics("snap_count", "cnt_snapshottime") == [0, 1])
             #expect(try admin.ask("/commands/restore", as: root, body: []).status == 503)
         }
@@ -130,7 +130,10 @@ import Testing
             try client.create("/kept", [1])
             try client.create("/held", flags: 1)
             for _ in 1...2 { #expect(try admin.ask("/commands/snapshot?streaming=false", as: root).status == 200) }
-            let file = try PrivateFile.read(admin.folder + "/version-2/snapshot.3", limitBytes: 1 << 20)
+            let names = try FileManager.default.contentsOfDirectory(atPath: admin.folder + "/version-2")
+            let name = try #require(names.first { $0.hasPrefix("snapshot.") && $0.hasSuffix("00000003") })
+            let zxid = try #require(Int(name.dropFirst("snapshot.".count), radix: 16))
+            let file = try PrivateFile.read(admin.folder + "/version-2/" + name, limitBytes: 1 << 20)
             var flipped = file
             flipped[file.count / 2] ^= 1
             for bad in [[], Array(file.dropLast()), flipped] {
@@ -142,7 +145,7 @@ import Testing
             #expect(try admin.ask("/commands/restore", as: WatchedServer.anna, body: file).status == 403)
             try client.create("/later")
 
-            #expect(try admin.ask("/commands/restore", as: root, body: file).object["last_zxid"] as? Int == 5)
+            #expect(try admin.ask("/commands/restore", as: root, body: file).object["last_zxid"] as? Int == zxid + 2)
             let back = try RawClient(port: admin.server.port)
             try back.handshake(session: client.session)
             #expect(back.session.session == .none)

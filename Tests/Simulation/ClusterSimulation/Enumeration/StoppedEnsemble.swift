@@ -156,7 +156,8 @@ struct StoppedEnsemble: Sendable {
         order.takesUnconfirmed = true
         let (snapshot, report) = try reader.restore(order)
         let id = ClusterID(random: UInt64(bitPattern: report.zxid.rawValue))
-        try target.stage(snapshot, as: id, on: shared)
+        var folder = BackupFolder("/backup", disk: backup)
+        try target.stage(snapshot, as: id, from: try folder.history(), on: shared)
         try target.publish(on: shared)
         var disk = shared.disk.afterCleanEnd()
         if keepsGiveUp { disk.put([], at: giveUp) }

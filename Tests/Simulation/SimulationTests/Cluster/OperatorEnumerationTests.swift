@@ -21,6 +21,8 @@ import Testing
             "give-up:1,accept-loss:1,start-without:2",
             // A former member without epoch files led beside its ensemble.
             "list-none:1,restore:1@6", "wipe-version-2:1,list-none:1", "give-up:1,list-self:1",
+            // A restored member that continued alone did not replace the history of its backup.
+            "restore:2,list-self:2,continue-alone:2,continue-alone:1",
         ])
     func keptSequences(_ names: String) throws {
         let steps = try names.split(separator: ",").map { try #require(OperatorStep($0)) }

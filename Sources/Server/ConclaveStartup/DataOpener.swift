@@ -1,4 +1,5 @@
 import ConclaveBackup
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveStorage

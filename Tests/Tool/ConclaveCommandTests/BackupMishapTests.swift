@@ -5,6 +5,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 import ToolFixtures

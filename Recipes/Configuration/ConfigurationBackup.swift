@@ -127,8 +127,14 @@ final class ConfigurationBackup: Sendable {
 
     /// Returns whether there was a backup to rename.
     private func moveAside(on disk: inout FileDisk) throws(DiskError) -> Bool {
-        // Loading has already reported a file that is not a backup.
-        guard (try? read()) != nil else { return false }
+        do throws(DiskError) {
+            guard try read() != nil else { return false }
+        } catch {
+            // Loading has already reported a file that is corrupt or too large. A file that cannot be read may be a
+            // backup that a later start would use.
+            guard error.reason == .notFound || error.reason == .full else { throw error }
+            return false
+        }
         do throws(DiskError) {
             try disk.rename(file, to: file + ".deleted")
             return true

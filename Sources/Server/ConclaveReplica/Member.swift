@@ -336,25 +336,29 @@ struct Member: Sendable {
     // MARK: First epochs
 
     /// The highest epochs that the other servers have reported.
-    private var heardEpochs: [Int64] {
-        membership.configuration.members.compactMap { elector.greeting(of: $0.id)?.knownEpoch }
+    private func heardEpochs(from isSelected: (ServerID) -> Bool = { _ in true }) -> [Int64] {
+        membership.configuration.members.map(\.id).filter(isSelected).compactMap {
+            elector.greeting(of: $0)?.knownEpoch
+        }
     }
 
     /// The epoch above which this server, having been elected, chooses its own.
     var epochToExceed: Int64 {
         guard isEmpty else { return log.acceptedEpoch }
-        return max(log.acceptedEpoch, history.floor.ofNewHistory(heard: heardEpochs, at: moment.wall) - 1)
+        return max(log.acceptedEpoch, history.floor.ofNewHistory(heard: heardEpochs(), at: moment.wall) - 1)
     }
 
     /// Skips epochs if the elected leader needs this server's vote, and a decision may have dropped writes. A leader
     /// that has a quorum of other servers has every acknowledged write.
-    mutating func skipEpochsIfNeeded() {
-        guard history.floor.mustSkip, let leaderEpoch = elector.machine.epochOfSupportedLeader else { return }
+    mutating func skipEpochsIfNeeded(for leader: ServerID) {
+        guard let leaderEpoch = elector.machine.epochOfSupportedLeader else { return }
         // This server's own epoch needs no further margin. A restore has already added one to it.
-        let heard = (heardEpochs + [leaderEpoch]).filter { $0 != log.currentEpoch }
-        guard let first = history.floor.takeSkip(heard: heard, at: moment.wall), first - 1 > log.acceptedEpoch else {
-            return
-        }
+        let isOther = { [own = log.currentEpoch] (epoch: Int64) in epoch != own }
+        let ofLeader = ([leaderEpoch] + heardEpochs { $0 == leader }).filter(isOther)
+        let ofOthers = heardEpochs { $0 != leader }.filter(isOther)
+        guard let first = history.floor.takeSkip(leader: ofLeader, others: ofOthers, at: moment.wall),
+            first - 1 > log.acceptedEpoch
+        else { return }
         storage.add(.saveAcceptedEpoch(first - 1))
         actions.log(.info, "this server skips to epoch \(first), so that no fencing token is issued again")
     }

@@ -261,7 +261,7 @@ package struct ReplicaMachine: Sendable {
             break
         case .decided(let leader, let state):
             member.candidacy.elected(leader, state, now: now)
-            member.skipEpochsIfNeeded()
+            member.skipEpochsIfNeeded(for: leader)
         case .recoveredHistory(let server):
             if let other = member.elector.greeting(of: server), member.mayJoin(other) { join(other, of: server) }
         case .pulse(let server): role.asLearner { $0.pulsed(server, member) }

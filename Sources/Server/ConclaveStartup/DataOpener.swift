@@ -102,8 +102,10 @@ package struct DataOpener<D: Disk> {
     private mutating func refuseFormerMember(_ decisions: Set<Decision>) throws(StorageError) {
         let (history, givesUp) = (try files.history(), decisions.contains(.giveUp))
         guard try files.currentEpoch() == 0 || givesUp else { return }
-        // A restore renames the epoch files last, so a crash can leave its data without them.
-        if !givesUp, let record = history.record, record.deployment == .ensemble, record.epoch > 0, record.met != [] {
+        // A crash can leave a restore without its epoch files, and a member with a promise but no current epoch.
+        if !givesUp, let record = history.record, record.deployment == .ensemble, record.met != [],
+            try max(record.epoch, files.acceptedEpoch()) > 0
+        {
             throw history.missingVotersError
         }
         guard history.mark.hasJoined, !decisions.contains(.acceptLoss) else { return }

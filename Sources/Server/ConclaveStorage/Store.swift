@@ -54,7 +54,7 @@ package struct Store<D: Disk> {
     package mutating func append(_ batch: borrowing LogBatch) throws(StorageError) -> DurableReceipt {
         try begin(in: .open)
         do throws(StorageError) {
-            try batch.check(after: max(lastZxid, .zero), maximumEntryBytes: parts.options.maximumEntryBytes)
+            try batch.check(after: max(parts.lastZxid, .zero), maximumEntryBytes: parts.options.maximumEntryBytes)
             if !batch.isEmpty {
                 if batch.firstZxid.counter == 1 || !batch.epochBoundaries.isEmpty {
                     try recordEpochBoundaries(of: batch)
@@ -64,7 +64,7 @@ package struct Store<D: Disk> {
                 if parts.options.forceSync { try parts.mark?.confirm(batch.lastZxid, &parts.volume) }
                 parts.schedule.appended(batch.count, bytes: batch.byteCount)
             }
-            return DurableReceipt(syncedThrough: lastZxid)
+            return DurableReceipt(syncedThrough: parts.lastZxid)
         } catch { throw latch.record(error) }
     }
 
@@ -310,7 +310,8 @@ package struct Store<D: Disk> {
     // MARK: Private
 
     /// Throws if the store has failed or is not in the `required` state. Every operation calls this first.
-    private func begin(in required: State?) throws(StorageError) {
+    /// It is mutating only because the compiler would otherwise copy the whole store for the call.
+    private mutating func begin(in required: State?) throws(StorageError) {
         try latch.check()
         if let required, state != required {
             throw StorageError(.misuse, "the store is \(state), it should be \(required)")

@@ -88,7 +88,9 @@ extension ElectionMachine {
         guard ballot.state == .leading || !awaitsOtherCopy else { return }
         let ballots = looking.ballots
         let settled = looking.settled
-        if ballot.round == round, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),
+        // An empty candidate could only reject a server with data, and would count as a voter from then on.
+        let isFutile = ballot.vote.end <= .empty && looking.own.end > .empty && looking.own.peerEpoch > 0
+        if ballot.round == round, !isFutile, isQuorum({ ballots[$0]?.agreesInRound(with: ballot) == true }),
             leads(ballot, in: ballots), !hasForgotten, peerHistories.allows(ballot.vote),
             !awaitsAllVoters(before: ballot.vote)
         {

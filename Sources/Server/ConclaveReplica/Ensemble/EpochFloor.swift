@@ -8,6 +8,8 @@ struct EpochFloor: Sendable {
     private(set) var highest: Int64 = 0
     /// Whether this server's vote counts only for an epoch above a ``FirstEpoch``.
     private(set) var mustSkip = false
+    /// Whether this server has skipped epochs, and has not had a leader since.
+    private var hasSkipped = false
     /// Whether the data is deleted when the server stops, so that its tokens need not outlast it.
     private(set) var isTemporary = true
 
@@ -18,7 +20,7 @@ struct EpochFloor: Sendable {
     }
 
     /// Records that this server has adopted the history of a leader, so that no decision is left to protect against.
-    mutating func adopted(_ epoch: Int64) { (highest, mustSkip) = (max(highest, epoch), false) }
+    mutating func adopted(_ epoch: Int64) { (highest, mustSkip, hasSkipped) = (max(highest, epoch), false, false) }
 
     /// The least epoch of a history that begins without data.
     /// - Parameter heard: the highest epochs that the other voters have reported.
@@ -30,7 +32,13 @@ struct EpochFloor: Sendable {
 
     /// Returns the least epoch in which this server may support a leader, if it must skip epochs. The server then
     /// promises the epoch before that one, so leaders of all releases, and Apache's, choose a high enough epoch.
-    mutating func takeSkip(heard: [Int64], at time: WallTime) -> Int64? {
-        exchange(&mustSkip, with: false) ? FirstEpoch.choose(above: heard.reduce(highest, max), at: time) : nil
+    ///
+    /// Another history may issue tokens while this one still seeks its first leader, so every further attempt considers
+    /// the other servers again. It leaves out the leader, whose epoch may come from the failed attempt.
+    mutating func takeSkip(leader: [Int64], others: [Int64], at time: WallTime) -> Int64? {
+        guard mustSkip || hasSkipped else { return nil }
+        let heard = mustSkip ? leader + others : others
+        (mustSkip, hasSkipped) = (false, true)
+        return FirstEpoch.choose(above: heard.reduce(highest, max), at: time)
     }
 }

@@ -25,6 +25,10 @@ struct RecoveryAdvice {
     /// The advice for a server that has lost data and finds no leader.
     var afterLoss: String {
         let start = "Start the servers that are down. If their data is gone for good, acknowledged writes may be lost. "
+        guard Set(peers.filter(\.greeting.hasData).compactMap(\.greeting.copy.id)).count < 2 else {
+            return start
+                + "The servers that answer have different histories, so choose one as their logs say. \(Self.page)"
+        }
         let newest = peers.filter { $0.greeting.hasData }.max { $1.greeting.isNewer(than: $0.greeting) }
         if let newest, !own.isNewer(than: newest.greeting), let last = newest.greeting.copy.last {
             return start + "Of the servers that answer, server \(newest.server) has the newest data (\(last)). "

@@ -141,6 +141,8 @@ package struct Recovery<D: Disk> {
         if case let mark = directory.snapshotPath(FileName.givenUp), try parts.volume.exists(mark) {
             data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && parts.lastZxid <= .zero
             if !data.needsHistory { try parts.volume.remove(mark) }
+            // A promise to a recovered member does not tie this server to a history of which it has nothing.
+            if data.needsHistory, data.soundness == .whole { data.soundness = .empty }
         }
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
         return data

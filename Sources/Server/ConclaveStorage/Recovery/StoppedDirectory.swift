@@ -36,6 +36,10 @@ package struct StoppedDirectory<D: Disk> {
         try StoredHistory(in: directory, seed: options.seed, &volume)
     }
 
+    package mutating func acceptedEpoch() throws(StorageError) -> Int64 {
+        try MemberFiles<D>(directory).readIntactEpoch(FileName.acceptedEpoch, &volume)
+    }
+
     package mutating func currentEpoch() throws(StorageError) -> Int64 {
         try MemberFiles<D>(directory).readIntactEpoch(FileName.currentEpoch, &volume)
     }

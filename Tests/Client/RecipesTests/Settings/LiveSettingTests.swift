@@ -148,6 +148,19 @@ struct LiveSettingTests {
         }
     }
 
+    @Test("A backup file that cannot be read when its node is deleted is reported as out of date")
+    func unreadableFile() async throws {
+        try await Self.run { scene in
+            // Permissions would not stop root.
+            try FileManager.default.createDirectory(atPath: scene.file, withIntermediateDirectories: true)
+            try Data([1]).write(to: URL(filePath: scene.file + "/entry"))
+            let backup = ConfigurationBackup(file: scene.file, of: scene.path, scene.client)
+            backup.setAside(warns: false)
+            await backup.waitUntilWritten()
+            #expect(backup.problem != nil)
+        }
+    }
+
     @Test("Two writers of one backup file do not disturb each other, and leave no temporary file")
     func sharedFile() async throws {
         try await Self.run { scene in

@@ -91,7 +91,9 @@ struct AdviceFollower {
 
     private func answer(_ index: Int, _ text: String) -> [OperatorStep] {
         let holders = members.indices.filter { members[$0].survivingWrites.newest == newestWrite }
-        let keeper = holders.first { running.servers[$0].isServing } ?? holders[0]
+        let keeper =
+            holders.first { running.servers[$0].isServing } ?? holders.first { members[$0].files.id != nil }
+            ?? holders[0]
         let keepsOwn = members[index].files.id == members[keeper].files.id
         let rivals = members.indices.filter { ![nil, members[keeper].files.id].contains(members[$0].files.id) }
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {

@@ -65,7 +65,15 @@ final class OperatedServer {
     /// For each path, whether it has the node.
     func shows(_ paths: [NodePath]) -> [Bool] { replica?.shows(paths) ?? paths.map { _ in false } }
 
-    func decide(_ decision: Decision) { disk.put([], at: "/data/" + decision.fileName) }
+    func decide(_ decision: Decision) {
+        // Release a745ac62 wrote empty files, and knew no `recover`.
+        guard decision == .recover else { return disk.put([], at: "/data/" + decision.fileName) }
+        var decisions = PendingDecisions(dataDirectory: "/data", disk: disk)
+        do { try decisions.record(decision) } catch {
+            preconditionFailure("a disk without faults has failed: \(error)")
+        }
+        disk = decisions.disk
+    }
 
     func stop(_ survival: Survival, seed: UInt64) {
         guard let disk = performer?.store.disk else { return }

@@ -254,6 +254,13 @@ struct Operator {
             let call = server.said.last { [.cannotHeal, .following, .leading].contains($0.kind) }
             return call?.kind == .cannotHeal ? call.map { (server: server, text: $0.message) } : nil
         }
+        if let server = calls.first(where: { $0.text.contains("That history has no transaction") })?.server {
+            ensemble.note("OPERATOR: recovers server \(server.id)")
+            mayLose = true
+            ensemble.stop(server)
+            server.decide(.recover)
+            return start(server)
+        }
         let named = members.filter { $0.replica?.clusterID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
         let others = calls.filter {

@@ -57,7 +57,10 @@ extension ZabModel {
         try require(
             own < epoch && quorums.agree { heard[$0]?.contains { $0 < epoch } ?? false }, action,
             "chooses epoch \(epoch), and has not heard of lower ones from a quorum")
-        try require(heard.values.contains { $0.contains(epoch - 1) }, action, "nobody has named epoch \(epoch - 1)")
+        // A history that begins may skip to a first epoch.
+        let isFirst = servers[server].memory.currentEpoch == 0 && servers[server].memory.history.count == 0
+        try require(
+            isFirst || heard.values.contains { $0.contains(epoch - 1) }, action, "nobody has named epoch \(epoch - 1)")
         (servers[server].state, servers[server].zabState) = (.leading, .discovery)
         servers[server].leader.electing = [server]
     }

@@ -21,6 +21,12 @@ import Testing
             "give-up:1,accept-loss:1,start-without:2",
             // A former member without epoch files led beside its ensemble.
             "list-none:1,restore:1@6", "wipe-version-2:1,list-none:1", "give-up:1,list-self:1",
+            // A member that was fetching data when it crashed led beside its ensemble.
+            "wipe:1,start@126,list-none:1", "recover:1,start@203,list-self:2",
+            // Members without data kept the id of a recovered history that was gone.
+            "recover:1,start@156,restore:1",
+            // An empty server became a voter by an attempt to lead, and then elected a stale member.
+            "wipe:2,wipe-version-2:1,start-late:3",
             // A restored member that continued alone did not replace the history of its backup.
             "restore:2,list-self:2,continue-alone:2,continue-alone:1",
         ])

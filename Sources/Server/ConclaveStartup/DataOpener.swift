@@ -51,7 +51,7 @@ package struct DataOpener<D: Disk> {
         if case let terms?? = decisions[.recover] {
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
-            try giveUp(acceptsLoss: decisions.keys.contains(.acceptLoss))
+            try giveUp()
         } else if decisions.keys.contains(.acceptLoss) {
             try prepareLoss(leavesEnsemble: decisions.keys.contains(.continueAlone))
         }
@@ -119,10 +119,9 @@ package struct DataOpener<D: Disk> {
                 + history.command(.acceptLoss))
     }
 
-    /// - Parameter acceptsLoss: whether the server votes at once, although it has forgotten what it acknowledged.
-    private mutating func giveUp(acceptsLoss: Bool) throws(StorageError) {
+    private mutating func giveUp() throws(StorageError) {
         // The mark also shows that the disk has room for the empty files that follow.
-        try remember(mustSkip: acceptsLoss)
+        try remember(mustSkip: true)
         var warning: String?
         defer { if let warning { warnings.append(warning) } }
         try files.setAside(awaitsHistory: plan.hasOtherVoters) {

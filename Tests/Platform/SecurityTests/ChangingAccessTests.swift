@@ -119,7 +119,8 @@ struct ChangingAccessTests {
         let (data, disk) = (folder.path + "/data", FileDisk())
         try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder.path)
         try await folder.serve(["clientPort=0"]) { server, _ in
-            #expect(server.startWarnings == [] && !disk.isOpenToOthers(data))
+            #expect(
+                server.startWarnings.allSatisfy { $0.contains("begins a new history") } && !disk.isOpenToOthers(data))
         }
         for path in [data, data + "/version-2", data + "/version-2/snapshot.0"] {
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)

@@ -58,7 +58,11 @@ struct AdviceFollower {
             for index in step.action.namesMember ? [step.member] : [0, 1, 2] { running.stop(index) }
             running.state.change(step)
         }
-        for server in running.servers { server.said = [] }
+        // What an empty server has said at its start holds for as long as it waits.
+        for server in running.servers {
+            let waits = server.isRunning && !server.isServing
+            server.said.removeAll { !waits || !$0.message.contains(Self.ifAllAreEmpty) }
+        }
     }
 
     /// The manual says to give all servers the same list, which no message can say to a server that serves alone.

@@ -36,6 +36,12 @@ import Testing
         #expect(broken == nil && excuses.isEmpty, "simulate --operator --sequence \(names)")
     }
 
+    @Test("Tokens rise when members give up a history with a high epoch and elect a single server with a low one")
+    func givenUpEpoch() throws {
+        let names = ["wipe:1", "continue-alone:2", "list-none:1", "list-none:2"]
+        #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).2 == nil)
+    }
+
     @Test("The enumeration reports a refused start that has carried out its decision")
     func plantedBug() async {
         let report = await OperatorEnumeration(depth: 1, planted: .decidesBeforeRefusing).run()

@@ -59,6 +59,12 @@ struct RecoveryAdvice {
                     "it was recovered, and waits for members that had newer writes or a leader. Start the servers that are "
                     + "down. If they are gone for good, restart this server. \(Self.page)"
             }
+            if successor != nil, peers.contains(where: { $0.hasLeader && $0.greeting.id == own.id }) {
+                return
+                    "another history has replaced its history, but no server that answers has that one, and the others "
+                    + "have a leader in the old one (docs/Recovery.md). If the other history is gone for good and this server "
+                    + "is to rejoin them, stop it, run this command and start it: " + stored.command(.acceptLoss)
+            }
             return successor.map {
                 "history \($0) has replaced its history, and no server that answers has that one. Start the servers "
                     + "that are down (docs/Recovery.md). If that history is gone for good, choose the server with the "
@@ -72,12 +78,15 @@ struct RecoveryAdvice {
             return sides
                 + "That history has no transaction (docs/Recovery.md). To replace it with this one, \(recoverHere)"
         }
-        if let fork = rival.greeting.fork, own.hasWrites(after: fork), !rival.hasLeader {
+        // Copies that have diverged can each have the later write, one by its zxid and one by its time.
+        let hasNewerWrites = rival.greeting.fork.map(own.hasWrites) == true
+        let lacksWrites = own.fork.map { $0.awaitsQuorum && rival.greeting.hasWrites(after: $0) } == true
+        if hasNewerWrites, !lacksWrites, !rival.hasLeader {
             return sides
                 + "Server \(rival.server) was recovered from a copy that lacks this server's newest writes, so "
                 + "this server does not follow it (docs/Recovery.md). To keep those writes, \(recoverHere)"
         }
-        if let fork = own.fork, fork.awaitsQuorum, rival.greeting.hasWrites(after: fork), !rival.hasLeader {
+        if lacksWrites, !hasNewerWrites, !rival.hasLeader {
             return sides
                 + "Server \(rival.server) has newer writes than the copy from which this server was recovered. "
                 + "To keep them, run 'conclave data recover' on server \(rival.server) and restart it. \(Self.page)"
@@ -93,7 +102,7 @@ struct RecoveryAdvice {
                 + "servers that have lost their data may have begun a new one. " + keepOwn
         }
         let state =
-            if let fork = rival.greeting.fork, own.hasWrites(after: fork) {
+            if hasNewerWrites {
                 "That history was recovered from a copy that lacks this server's newest writes, so this server does not follow it"
             } else if successor == id {
                 "That history has replaced this one, so this copy is stale. Give all servers the same list"

@@ -103,6 +103,7 @@ struct AdviceFollower {
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
             return [OperatorStep(.recover, named)]
         }
+        if text.contains("is to rejoin them") { return [OperatorStep(.acceptLoss, index)] }
         if text.contains("conclave data recover ") {
             let isConditional = text.contains("If that is this one")
             return isConditional && !holders.contains(index) ? [] : [OperatorStep(.recover, index)]

@@ -348,7 +348,10 @@ final class RunningEnsemble {
         let isKnown = members.contains {
             $0.survivingWrites.has(number) && ($0.past != .oldCopy || $0.files.epochs[1] >= write.token.epoch)
         }
-        return hasOldCopy && !isKnown ? .oldCopyInQuorum : nil
+        let oldCopies = members.count {
+            $0.past == .oldCopy && $0.files.id == side.history && !$0.survivingWrites.has(number)
+        }
+        return hasOldCopy && !isKnown || oldCopies > 1 ? .oldCopyInQuorum : nil
     }
 
     private func excuseForLoss(of number: Int, by side: Side) -> Excuse? {

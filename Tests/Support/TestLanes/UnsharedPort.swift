@@ -4,8 +4,9 @@ import Synchronization
 ///
 /// A port that the system chooses may have belonged to a server that another test has stopped, whose client still tries
 /// to reconnect. These ports lie below the range from which Linux and macOS choose, and each is handed out only once.
+/// They also lie below the ports of `Tests/Interop`, which runs Swift tests beside its own servers.
 package enum UnsharedPort {
-    private static let range = UInt16(20_000)..<32_000
+    private static let range = UInt16(10_000)..<16_000
     /// Other test processes begin at other places.
     private static let next = Mutex(Int.random(in: 0..<range.count))
 

@@ -14,7 +14,7 @@ extension FileDisk {
             for descriptor in (try? list("/proc/\(process)/fd")) ?? [] {
                 let link = "/proc/\(process)/fd/\(descriptor)"
                 var (status, buffer) = (stat(), [CChar](repeating: 0, count: 4096))
-                guard lstat(link, &status) == 0, status.st_mode & S_IWUSR != 0,
+                guard lstat(link, &status) == 0, status.st_mode & 0o200 != 0,
                     case let count = readlink(link, &buffer, buffer.count), count > 0
                 else { continue }
                 let target = buffer[..<count].map { UInt8(truncatingIfNeeded: $0) }

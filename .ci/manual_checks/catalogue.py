@@ -7,7 +7,7 @@ import re
 import shutil
 from pathlib import Path
 
-from . import markdown
+from . import markdown, paths
 
 MODULE = "Recipes"
 INDEX = "README.md"
@@ -32,8 +32,9 @@ def link(match: re.Match[str], page: Path, symbols: set[str]) -> str:
     if is_image:
         return f"![{text}]({Path(name).name})"
     goal = (page.parent / name).resolve() if name else page.resolve()
-    if goal.parent != page.parent.resolve() or goal.suffix != ".md":
-        path = name.removeprefix("../")
+    docs = (page.parent if page.name == INDEX else page.parent.parent).resolve()
+    if goal.suffix != ".md" or not goal.is_relative_to(docs) or goal.parent.name == "protocol":
+        path = goal.relative_to(docs.parent).as_posix()
         return text if path in text else f"{text} (`{path}` in the repository)"
     if anchor:
         # An anchor that does not exist stays as it is, for DocC to report.
@@ -58,6 +59,9 @@ def convert(page: Path, symbols: set[str], names: set[str]) -> str:
     out = []
     is_comparison = False
     for line, is_prose in markdown.lines(page):
+        if line.startswith(paths.INDEX_LINK):
+            # DocC has its own navigation, and would take this line for the page's abstract.
+            continue
         if is_prose:
             line = markdown.LINK.sub(lambda match: link(match, page, symbols), line)
             # Tables with a column for Curator list foreign types that have the same names as Conclave's.
@@ -83,7 +87,7 @@ def write(pages: Path, catalogue: Path, names: set[str]) -> None:
     """Makes the folder `catalogue` from the manual in `pages`. `names` are the module's symbols, as `Type.member`."""
     symbols = {name.lower() for name in names if "." not in name}
     catalogue.mkdir()
-    for page in sorted(pages.glob("*.md")):
+    for page in markdown.manual(pages):
         text = convert(page, symbols, names)
         goal = catalogue / f"{article(page, symbols)}.md"
         goal.write_text(landing_page(text) if page.name == INDEX else text, encoding="utf-8")

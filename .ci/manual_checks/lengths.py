@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 GENERATED = {"CommandLineTool.md", "ConfigurationKeys.md", "Limits.md"}
-WORD_LIMITS = {("README.md", "docs/GettingStarted.md"): 4_000, ("docs/ExclusiveLock.md",): 600}
+WORD_LIMITS = {("README.md", "docs/library/GettingStarted.md"): 4_000, ("docs/library/ExclusiveLock.md",): 600}
 GLOSSARY_LIMIT = 40
 
 
@@ -18,8 +18,8 @@ def measure(root: Path) -> list[tuple[str, int, int]]:
     """Returns a description, a count and a limit for each text that has a limit."""
     counts = [(f"words in {' and '.join(names)}", sum(words(root / name) for name in names), limit)
               for names, limit in WORD_LIMITS.items()]
-    rows = re.findall(r"^\| ", (root / "docs/Glossary.md").read_text(encoding="utf-8"), re.MULTILINE)
-    return [*counts, ("entries in docs/Glossary.md", len(rows) - 1, GLOSSARY_LIMIT)]
+    rows = re.findall(r"^\| ", (root / "docs/reference/Glossary.md").read_text(encoding="utf-8"), re.MULTILINE)
+    return [*counts, ("entries in docs/reference/Glossary.md", len(rows) - 1, GLOSSARY_LIMIT)]
 
 
 def check(root: Path) -> list[str]:

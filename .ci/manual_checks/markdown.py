@@ -26,6 +26,11 @@ def files(root: Path) -> list[Path]:
     return sorted(found)
 
 
+def manual(docs: Path) -> list[Path]:
+    """The pages of the manual in the folder `docs`, with its index. The descriptions of protocols do not count."""
+    return [page for page in files(docs) if page.parent != docs / "protocol"]
+
+
 def lines(page: Path) -> Iterator[tuple[str, bool]]:
     """The lines of a page, each with whether it is prose and not part of a fenced block."""
     fence = ""

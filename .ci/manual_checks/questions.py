@@ -56,11 +56,11 @@ def score(page: Path, phrase: str) -> tuple[int, int, int]:
 
 def check(root: Path, questions: dict[str, str] = QUESTIONS) -> list[str]:
     """The page that answers is among the first three hits in the manual and the top folder. A tie counts against it."""
-    pages = sorted([*root.glob("*.md"), *root.glob("docs/*.md")])
+    pages = sorted([*root.glob("*.md"), *markdown.manual(root / "docs")])
     complaints = []
     for phrase, name in questions.items():
         scores = {page.relative_to(root).as_posix(): score(page, phrase) for page in pages}
-        answer = f"docs/{name}.md"
+        answer = next((page for page in scores if page.endswith(f"/{name}.md")), f"{name}.md")
         own = scores.pop(answer, (0, 0, 0))
         ahead = [page for page, other in scores.items() if other >= own]
         if not any(own):

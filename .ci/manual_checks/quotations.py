@@ -41,7 +41,7 @@ def check_messages(root: Path) -> list[str]:
         for file in (root / folder).rglob("*.swift")
     ]
     complaints = []
-    for page in sorted(root.glob("docs/*.md")):
+    for page in markdown.manual(root / "docs"):
         for number, row in rows(page, "Message"):
             for message in re.findall(r"`([^`]+)`", row[0]):
                 parts = [part.strip() for part in message.split("…")]
@@ -78,12 +78,12 @@ def check_figures(root: Path) -> list[str]:
     def figures(text: str) -> list[str]:
         return FIGURE.findall(text.replace("\u00a0", " "))
 
-    measured = figures((root / "docs/Performance.md").read_text(encoding="utf-8"))
+    measured = figures((root / "docs/reference/Performance.md").read_text(encoding="utf-8"))
     table = list(rows(root / "README.md", "Measured"))
     if not table:
         return ['README.md: no table begins with the heading "Measured"']
     return [
-        f"README.md:{number}: docs/Performance.md does not have {figure}"
+        f"README.md:{number}: docs/reference/Performance.md does not have {figure}"
         for number, row in table
         for figure in figures(" | ".join(row))
         if figure not in measured

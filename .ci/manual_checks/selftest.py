@@ -3,7 +3,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from . import lengths, markdown, questions, quotations
+from . import lengths, markdown, paths, questions, quotations
 
 Check = Callable[[Path], list[str]]
 
@@ -16,10 +16,12 @@ SOUND = {
     "docs/C.md": "# C\n\nsplit brain, split brain\n",
     "docs/D.md": "# D\n\n`MultiLock.acquire()`, `Gate`, `LeaderLatch`, `SIGTERM`, `Some/Path`\n\n"
                  "| Curator | Conclave |\n|---|---|\n| `TheirGate` | `Gate` |\n",
-    "docs/ExclusiveLock.md": "# Lock\n",
-    "docs/GettingStarted.md": "# Guide\n",
-    "docs/Glossary.md": "| Term |\n|---|\n" + 40 * "| a |\n",
-    "docs/Performance.md": "# Performance\n\n13.4\u00a0ms\n",
+    "docs/library/ExclusiveLock.md": "# Lock\n\n[Manual](../README.md)\n",
+    "docs/library/GettingStarted.md": "# Guide\n\n[Manual](../README.md)\n",
+    "docs/reference/Glossary.md": "# Glossary\n\n[Manual](../README.md)\n\n| Term |\n|---|\n" + 40 * "| a |\n",
+    "docs/reference/Performance.md": "# Performance\n\n[Manual](../README.md)\n\n13.4\u00a0ms\n",
+    "docs/README.md": "# Manual\n",
+    "Sources/alerts.yml": "description: See docs/A.md#b-c.\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
     "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
 }
@@ -41,8 +43,11 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (markdown.check_links, "README.md", "[a](docs/A.md#b-c-1)", "<doc:A>", "DocC markup"),
     (markdown.check_links, "docs/B.md", "# B", "``Group``", "DocC markup"),
     (markdown.check_links, "docs/B.md", "# B", "vector<ACL>", "hides <ACL>"),
-    (lengths.check, "docs/ExclusiveLock.md", "Lock", 600 * "word ", "601 words"),
-    (lengths.check, "docs/Glossary.md", "|---|", "|---|\n| b |", "41 entries"),
+    (paths.check_named, "Sources/alerts.yml", "A.md", "Z.md", "no such file"),
+    (paths.check_named, "Sources/alerts.yml", "#b-c", "#b-d", "no such heading"),
+    (paths.check_index, "docs/library/GettingStarted.md", "[Manual](../README.md)", "", "link back"),
+    (lengths.check, "docs/library/ExclusiveLock.md", "Lock", 600 * "word ", "602 words"),
+    (lengths.check, "docs/reference/Glossary.md", "|---|", "|---|\n| b |", "41 entries"),
     (markdown.check_tables, "README.md", "a \\| b", "`a | b`", "3 cells under 2"),
     (markdown.check_tables, "README.md", "| Is |", "| Is | Was |", "2 cells under 3"),
     (markdown.check_tables, "README.md", "|---|---|\n", "|---|---|\n\n", "outside a table"),
@@ -53,7 +58,7 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (quotations.check_names, "docs/D.md", "MultiLock", "MultiLoc", "the name MultiLoc"),
     (quotations.check_names, "docs/D.md", "| `Gate`", "| `Gait`", "the name Gait"),
     (quotations.check_names, "Recipes/B.swift", "struct Gate {}", "", "the name Gate"),
-    (quotations.check_figures, "docs/Performance.md", "13.4", "113.4", "does not have 13.4 ms"),
+    (quotations.check_figures, "docs/reference/Performance.md", "13.4", "113.4", "does not have 13.4 ms"),
     (quotations.check_figures, "README.md", "Measured", "Guessed", "no table"),
 ]
 
@@ -62,7 +67,7 @@ def run(tested: Check, files: dict[str, str]) -> list[str]:
     with tempfile.TemporaryDirectory() as folder:
         for name, text in files.items():
             path = Path(folder, name)
-            path.parent.mkdir(exist_ok=True)
+            path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")
         return tested(Path(folder))
 

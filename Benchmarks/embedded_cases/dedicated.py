@@ -1,4 +1,4 @@
-"""Processes of `conclave server`, configured as in docs/Ensembles.md."""
+"""Processes of `conclave server`, configured as in docs/operations/Ensembles.md."""
 
 import subprocess
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Cases that follow the operator's procedures in docs/Embedding.md and docs/Recovery.md step by step."""
+"""Cases that follow the operator's procedures in docs/library/Embedding.md and docs/operations/Recovery.md step by step."""
 
 import re
 import shutil

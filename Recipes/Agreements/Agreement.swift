@@ -21,7 +21,7 @@ import ConclaveSystem
 /// - **Layout**: `<path>/changes`, `/inboxes` and `/participants`; see <doc:NodeLayouts>.
 /// - **Session loss**: running steps are cancelled, while votes and decisions persist. With an `EnsembleClient`, every
 ///   call continues on the next session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public struct Agreement<Change: QueueItem>: Sendable {
     private let sessions: any SessionSource
     private let nodes: AgreementNodes

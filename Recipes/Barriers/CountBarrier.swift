@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   `barrierBroken`. The next round is not affected. All members must use the same value of `breaks`.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
     let sessions: any SessionSource

@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
 ///   Completed count-downs persist.
 /// - **Cancellation** and deadlines end a wait; a count-down in flight has an unknown outcome.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's barrier; the name is Java's.
 public struct CountDownLatch: Sendable {
     private let sessions: any SessionSource

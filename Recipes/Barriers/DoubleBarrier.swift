@@ -22,7 +22,7 @@ public import ConclaveCore
 /// - **Failed rounds**: the node `ready` is valid only while at least one member that joined before its creation is
 ///   still present. Otherwise the next member removes `ready`.
 /// - **Session loss**: waiters throw; with an `EnsembleClient` they keep waiting on the next session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
     let sessions: any SessionSource

@@ -17,7 +17,7 @@ public import ConclaveCore
 ///   gate stays as it is, unless it was closed with `whileSessionLasts`.
 /// - **Cancellation** and deadlines end waiting; nothing is left behind. If a call that closes or opens the gate is
 ///   cancelled, its outcome is unknown.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the barrier recipe of ZooKeeper's documentation.
 public struct Gate: Sendable {
     private let sessions: any SessionSource

@@ -16,7 +16,7 @@ public import ConclaveCore
 /// - **Watches**: the cache uses one persistent recursive watch. On servers older than 3.6, it uses a one-shot watch
 ///   for each child and another for the list of children. Do not arm one-shot watches at the same path with the same
 ///   client: Apache 3.8 then forgets the persistent one (ZOOKEEPER-4466).
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.
 public final class ChildrenCache: Sendable {

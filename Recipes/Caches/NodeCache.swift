@@ -18,7 +18,7 @@ public import ConclaveCore
 ///   the next session.
 /// - **Closing**: the cache stops on ``close()``, or when its last reference is released. **Cancellation** ends only
 ///   waits and iterations.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's `NodeCache`.
 public final class NodeCache: Sendable {
     private let core: CacheCore

@@ -15,7 +15,7 @@ public import ConclaveCore
 /// - **Staleness, session loss, closing and cancellation** work as in ``NodeCache``.
 /// - **Watches**: the cache uses one persistent recursive watch, like ``ChildrenCache``. On servers older than 3.6, it
 ///   uses two one-shot watches for each node.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `TreeCache` and `CuratorCache`.
 public final class SubtreeCache: Sendable {

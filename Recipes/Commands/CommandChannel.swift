@@ -27,7 +27,7 @@ import RecipeLayouts
 ///   returns. A cancelled publication is withdrawn unless a client has acknowledged it.
 /// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`. With an `EnsembleClient`, the call instead
 ///   resumes on the next session, after the last command that it acknowledged.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's queue recipe, but every client reads every item. Storing the last applied number with the
 ///   acknowledgement follows replicated state machines.
 public struct CommandChannel: Sendable {

@@ -22,7 +22,7 @@ import RecipeLayouts
 /// - **Lost connections**: readers wait for the next connection, and publishers throw.
 /// - **Session loss**: all calls throw; with an `EnsembleClient` readers continue on the next session.
 /// - **Limits**: a whole version is sent in one request, so it must fit the server's frame limit, 1 MiB by default.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the pointer flip is a common pattern; the versioned transaction makes it safe for several publishers.
 public struct ConfigurationSet: Sendable {
     let sessions: any SessionSource

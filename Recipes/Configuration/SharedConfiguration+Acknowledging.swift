@@ -44,7 +44,7 @@ extension SharedConfiguration {
     ///   - apply: applies a revision. It is called for one revision at a time.
     /// - Throws: `ZooKeeperError` when the session is over or an acknowledgement fails. Cancellation makes the call
     ///   return.
-    /// - Cost: see `docs/RecipeCosts.md`.
+    /// - Cost: see `docs/reference/RecipeCosts.md`.
     public func follow(
         as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {

@@ -23,7 +23,7 @@ import Synchronization
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
 /// - **Session loss**: update sequences throw `sessionExpired`, or continue on the next session of an `EnsembleClient`.
 ///   ``lastKnownGood`` stays.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's watches, and the version numbers in its `Stat`.
 public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// The state that the node must be in for a publication to succeed.
@@ -137,7 +137,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// - Throws: `ZooKeeperError` with code `badVersion` or `nodeExists` if the expectation is not met, or `noNode` if
     ///   a version was expected and there is no node. After `connectionLoss` the outcome is unknown. If encoding or
     ///   validation throws, nothing is written.
-    /// - Cost: see `docs/RecipeCosts.md`; more if parents have to be created.
+    /// - Cost: see `docs/reference/RecipeCosts.md`; more if parents have to be created.
     @discardableResult
     public func publish(
         _ value: Value, expecting expectation: Expectation = .anything

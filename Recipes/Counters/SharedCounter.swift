@@ -20,7 +20,7 @@ public import ConclaveCore
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.
 /// - **Session loss**: a change that is under way throws; nothing is left behind.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's `DistributedAtomicLong` for the layout.
 public struct SharedCounter: Sendable {
     /// The counter's values before and after a change.

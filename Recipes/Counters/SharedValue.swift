@@ -18,7 +18,7 @@ public import ConclaveCore
 /// - **Lost connections**: writes throw, reads are retried, and ``updates`` waits. **Session loss**: all calls throw.
 ///   With an `EnsembleClient`, reads and ``updates`` instead continue on the next session.
 /// - **Cancellation**: a write under way has an unknown outcome.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public struct SharedValue<Value: ConfigurationValue>: Sendable {
     private let value: SharedConfiguration<Value>
 

@@ -12,14 +12,14 @@ public import ConclaveCore
 /// ```
 ///
 /// - **Guarantee**: each term has one leader, and a fencing token that is greater than those of all earlier terms (S10
-///   in `docs/Safety.md`). The body is cancelled when the term ends early.
+///   in `docs/reference/Safety.md`). The body is cancelled when the term ends early.
 /// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-latch-<number>` with the identity as data, as in Curator's
 ///   `LeaderLatch`. In the first-come order, the client that creates `<path>/lock` leads, and the others wait for that
 ///   node's deletion.
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, and a leader loses its term. A lost connection alone ends
 ///   neither. With an `EnsembleClient`, candidates rejoin the election on the next session instead of throwing.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {
     /// What ``run(_:)`` does after the body has finished a term.

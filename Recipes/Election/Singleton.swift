@@ -13,12 +13,12 @@ import Synchronization
 /// service throws, the singleton reports a warning and competes again, whereas a ``MasterElection`` throws the error.
 ///
 /// - **Guarantee**: each term has one leader, and the service is cancelled when its term ends early (S10 in
-///   `docs/Safety.md`). Fence its reads and writes with the term's token; see ``FenceGuard``.
+///   `docs/reference/Safety.md`). Fence its reads and writes with the term's token; see ``FenceGuard``.
 /// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes the session if the
 ///   singleton opened it.
 /// - **Session loss**: the service is cancelled. When it has ended, the singleton rejoins the election on a new
 ///   session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public struct Singleton: Sendable {
     private let path: String
     private let identity: String

@@ -21,7 +21,7 @@ import RecipeLayouts
 ///   With a `ZooKeeperClient` the membership is lost: its body is cancelled and
 ///   ``withMembership(as:payload:timeout:beatingEvery:_:)`` throws `holdLost`. A lost connection alone does not end a
 ///   membership.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for group membership; Curator's and kazoo's layouts.
 public struct Group: Sendable {
     /// How the nodes of members are named.

@@ -21,7 +21,7 @@ public import ConclaveCore
 /// - **Cancellation**: ``reports`` ends.
 /// - **Session loss**: ``reports`` throws, or continues on the next session of an `EnsembleClient`. A lost connection
 ///   does not end it.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the failure detector by timeouts as in Chandra and Toueg (1996), and ZooKeeper's ephemeral nodes.
 public struct HeartbeatMonitor: Sendable {
     private let group: Group

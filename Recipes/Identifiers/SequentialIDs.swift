@@ -17,7 +17,7 @@ public import ConclaveCore
 /// - **Cancellation** ends the call at once; the number that was being drawn is lost.
 /// - **Session loss**: `next()` throws, or continues on the next session of an `EnsembleClient`.
 /// - **Limits**: 2,146,483,648 numbers from sequential nodes, 2⁶³ in blocks.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's sequential nodes; Curator's `DistributedAtomicLong` for the counter's layout.
 public final class SequentialIDs: Sendable {
     /// The mechanism that generates the ids.

@@ -9,7 +9,7 @@ extension DistributedLock {
     ///
     /// Keys with different UTF-8 bytes get different names, even if Swift considers them equal. An ordinary key such as
     /// `ann@example.com` is its own name. No name looks like a contender or like a child that a recipe reserves.
-    /// `docs/LockOptions.md` states the rule, which is the same in every release.
+    /// `docs/library/LockOptions.md` states the rule, which is the same in every release.
     ///
     /// - Returns: at most 201 ASCII characters.
     public static func nodeName(for key: String) -> String {

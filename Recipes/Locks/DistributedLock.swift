@@ -11,8 +11,8 @@ public import ConclaveCore
 /// ```
 ///
 /// - **Guarantee**: only the first contender in the queue holds the lock, fencing tokens increase, and the body is
-///   cancelled if the lock is lost (S1–S9 in `docs/Safety.md`). Writes that are not fenced with a token are protected
-///   only by the hold window, the time during which the holder's session cannot have expired.
+///   cancelled if the lock is lost (S1–S9 in `docs/reference/Safety.md`). Writes that are not fenced with a token are
+///   protected only by the hold window, the time during which the holder's session cannot have expired.
 /// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-lock-<number>`, with the identity as data. The lock interoperates
 ///   with Curator's `InterProcessMutex` and kazoo's `Lock` (with `extra_lock_patterns=["-lock-"]`). A first-come lock
 ///   uses `<path>/lock`.
@@ -20,7 +20,7 @@ public import ConclaveCore
 /// - **Session loss**: holders lose their hold. A waiter throws `sessionExpired` if it uses a `ZooKeeperClient`, and
 ///   queues again on the next session if it uses an `EnsembleClient`. If only the connection is lost, waiters keep
 ///   waiting, and holders continue until the hold window lapses.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Not reentrant** by default: a task that waits for a lock that it already holds gets `selfDeadlock` instead of
 ///   hanging. With `isReentrant`, nested scopes with the same path and client in one task tree share a hold, which ends
 ///   with the last scope. A nested `acquire` is still an error. Sibling scopes, such as those in a task group, run one
@@ -145,7 +145,7 @@ public struct DistributedLock: Sendable {
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
     ///
-    /// - Cost: see `docs/RecipeCosts.md`.
+    /// - Cost: see `docs/reference/RecipeCosts.md`.
     public func tryAcquire() async throws(ZooKeeperError) -> LockGrant? {
         try await hold(patience: .once, deadline: .never).map(LockGrant.init)
     }

@@ -1,5 +1,5 @@
 /// Protects a resource by rejecting fencing tokens that are lower than the highest token it has seen (S4 in
-/// `docs/Safety.md`).
+/// `docs/reference/Safety.md`).
 ///
 /// Ask the guard before every read as well as before every write. If only writes are checked, a stale holder can write
 /// between the new holder's read and its write, and that accepted update is then overwritten. This holds for the tokens

@@ -7,8 +7,8 @@ public import ConclaveCore
 ///
 /// The token is the zxid of the transaction that created the holder's node, as an unsigned 64-bit number. It is unique
 /// in an ensemble, never reused, and greater than the token of every earlier grant of the same lock or election (S2 in
-/// `docs/Safety.md`). A reader's token is below that of every later writer. Do not compare tokens from different
-/// ensembles, or from before and after an ensemble's data was wiped.
+/// `docs/reference/Safety.md`). A reader's token is below that of every later writer. Do not compare tokens from
+/// different ensembles, or from before and after an ensemble's data was wiped.
 public struct FencingToken: RawRepresentable, Hashable, Sendable {
     /// The number. For a token that an ensemble has given, `Int64(rawValue)` fits a signed 64-bit column.
     public let rawValue: UInt64

@@ -4,8 +4,8 @@ public import ConclaveCore
 /// A current or past hold of a ``DistributedLock``, ``ReadWriteLock``, ``MultiLock`` or ``DistributedSemaphore``.
 ///
 /// A grant ends exactly once: by ``release()``, by loss, or when this object is deallocated, which releases it in the
-/// background. It is never held again afterwards. The section "When a hold ends" of `docs/Safety.md` explains the
-/// causes of a loss, and when the client learns of them.
+/// background. It is never held again afterwards. The section "When a hold ends" of `docs/reference/Safety.md` explains
+/// the causes of a loss, and when the client learns of them.
 public final class LockGrant: Sendable {
     /// How a lock is held.
     public enum Mode: Hashable, Sendable {
@@ -50,7 +50,7 @@ public final class LockGrant: Sendable {
     /// The time until which no other client can take over the lock. Each reply that confirms the session extends it.
     ///
     /// It lies in the past once the lock is lost or released, and during a downgrade, when readers may already have
-    /// entered. It relies on the assumptions about clocks and pauses in S5 of `docs/Safety.md`.
+    /// entered. It relies on the assumptions about clocks and pauses in S5 of `docs/reference/Safety.md`.
     public var validUntil: ContinuousClock.Instant { hold.validUntil }
 
     /// Whether the lock is held, as far as this client can know: it is neither released nor lost, and the hold window
@@ -66,7 +66,7 @@ public final class LockGrant: Sendable {
     /// task is cancelled.
     ///
     /// Any number of tasks may wait, even after the hold has ended. If the loss frees the lock for another task of this
-    /// client, the loss is reported before that task gets its grant (S9 in `docs/Safety.md`).
+    /// client, the loss is reported before that task gets its grant (S9 in `docs/reference/Safety.md`).
     public func lost() async throws(CancellationError) -> HoldLoss? { try await hold.waitForLoss() }
 
     /// Waits until another client asks the holder to release (``Contenders/requestRevocation(of:)``, or Curator's
@@ -87,7 +87,7 @@ public final class LockGrant: Sendable {
     /// One sequencer for each node in ``paths``.
     public var sequencers: [Sequencer] { hold.sequencers }
 
-    /// Performs a transaction that takes effect only if the lock is still held (S3 in `docs/Safety.md`).
+    /// Performs a transaction that takes effect only if the lock is still held (S3 in `docs/reference/Safety.md`).
     ///
     /// This is safe under any pause, partition or clock error, because the servers check the holder's node in the same
     /// transaction.

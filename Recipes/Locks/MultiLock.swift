@@ -8,17 +8,18 @@ public import ConclaveCore
 /// try await transfer.withLock { grant in try await move(fencingToken: grant.token) }
 /// ```
 ///
-/// - **Guarantee**: each path is locked as by a single lock (S1–S9 in `docs/Safety.md`): conflicting holds exclude each
-///   other, fencing tokens increase, and the body is cancelled if the hold is lost. One token covers all paths, and the
-///   hold ends if any of its nodes is deleted. Multi-locks cannot deadlock with each other, in whatever order they name
-///   their paths: each joins all its queues in one transaction, so two of them have the same order in every shared
-///   queue. This requires a task to take all its locks with one multi-lock. Nested multi-locks can deadlock.
+/// - **Guarantee**: each path is locked as by a single lock (S1–S9 in `docs/reference/Safety.md`): conflicting holds
+///   exclude each other, fencing tokens increase, and the body is cancelled if the hold is lost. One token covers all
+///   paths, and the hold ends if any of its nodes is deleted. Multi-locks cannot deadlock with each other, in whatever
+///   order they name their paths: each joins all its queues in one transaction, so two of them have the same order in
+///   every shared queue. This requires a task to take all its locks with one multi-lock. Nested multi-locks can
+///   deadlock.
 /// - **Layout**: each path gets the node of a ``DistributedLock`` or ``ReadWriteLock``, so a multi-lock interoperates
 ///   with those and with Curator's and kazoo's locks.
 /// - **Cancellation and deadline** end the wait at once; all nodes are removed in the background.
 /// - **Session loss**: a holder loses all its locks. A waiter throws `sessionExpired` if it uses a `ZooKeeperClient`,
 ///   and queues again on the next session if it uses an `EnsembleClient`.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for locks, and the total order of transactions that atomic broadcast provides.
 public struct MultiLock: Sendable {
     /// One of the locks, and how it is held.

@@ -7,13 +7,13 @@ public import ConclaveCore
 /// not starve.
 ///
 /// - **Guarantee**: a reader holds the lock when no writer is ahead of it, and a writer when no contender is ahead of
-///   it (S1–S9 in `docs/Safety.md`). A reader's token is lower than the token of every later writer.
+///   it (S1–S9 in `docs/reference/Safety.md`). A reader's token is lower than the token of every later writer.
 /// - **Layout**: `<path>/_c_<uuid>-__READ__<number>` and `…-__WRIT__<number>`, those of Curator's
 ///   `InterProcessReadWriteLock`. The `__rlock__` nodes of kazoo count as readers, and any other sequential child
 ///   counts as a writer.
 /// - **Cancellation, deadline, session loss, self-deadlock**: as for ``DistributedLock``. A task that holds the write
 ///   lock and requests the read lock gets `selfDeadlock`; use ``downgrade(_:)`` instead.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for shared locks; Curator's layout.
 public struct ReadWriteLock: Sendable {
     let contenders: Contenders

@@ -23,7 +23,7 @@ import ConclaveSystem
 /// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers again. A
 ///   `ZooKeeperClient` has only one session, so ``ServiceRegistration/ended()`` reports the loss.
 /// - **Cancellation** while registering leaves nothing behind.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's `ServiceDiscovery`.
 public struct Services<Metadata: Codable & Sendable>: Sendable {
     let sessions: any SessionSource

@@ -11,8 +11,8 @@ import RecipeLayouts
 /// }
 /// ```
 ///
-/// - **Guarantee**: like a lock, a number is held by one worker at a time (S1–S9 in `docs/Safety.md`). The body is
-///   cancelled when the hold ends early, and tokens grow from holder to holder.
+/// - **Guarantee**: like a lock, a number is held by one worker at a time (S1–S9 in `docs/reference/Safety.md`). The
+///   body is cancelled when the hold ends early, and tokens grow from holder to holder.
 /// - **Layout**: an ephemeral node `<path>/slots/<number>_<uuid>` holds the worker's identity. The transaction that
 ///   creates it also writes `slots`, conditional on the version that the worker listed. Waiters queue in
 ///   `<path>/queue`, as for a ``DistributedLock``.
@@ -22,7 +22,7 @@ import RecipeLayouts
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
 ///   Holders lose their hold, and the number becomes free. To keep ids generated with that number from repeating, wait
 ///   until the clock has passed the previous holder's timestamps, or use ``WorkerSlot/token``.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {
     /// A worker that holds a number.

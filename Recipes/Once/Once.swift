@@ -20,7 +20,7 @@ import RecipeLayouts
 /// - **Cancellation and deadline** end the wait at once.
 /// - **Session loss**: callers behave like the holders and waiters of a ``DistributedLock``. Work that is recorded as
 ///   done stays done.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public struct Once: Sendable {
     /// The lock queue of the callers. Its holder does the work.
     package let runners: Contenders

@@ -16,17 +16,17 @@ import RecipeLayouts
 /// that node, releases the shares assigned to others, and acquires its own. A wrong or stale assignment can delay a
 /// share, but the lock keeps the share from running on two members.
 ///
-/// - **Guarantee**: each share has the lock guarantees S1 to S5 of `docs/Safety.md`: one member runs it at a time
-///   within the hold window, and its tokens grow. The members' share counts differ by at most one, and as few shares as
-///   possible move. A dead member's shares move once its session has expired. A share is released before its next owner
-///   takes it.
+/// - **Guarantee**: each share has the lock guarantees S1 to S5 of `docs/reference/Safety.md`: one member runs it at a
+///   time within the hold window, and its tokens grow. The members' share counts differ by at most one, and as few
+///   shares as possible move. A dead member's shares move once its session has expired. A share is released before its
+///   next owner takes it.
 /// - **Layout**: members are in `path/members/<member>`, the election in `path/assigner`, and the assignment in
 ///   `path/assignment` as JSON. `path/shares/<share>` is a ``DistributedLock``.
 /// - **Cancellation**: the member cancels each share's body, waits for the body to end, and releases the share's lock.
 ///   Then the member leaves the group.
 /// - **Session loss**: every body is cancelled, and ``run(_:)`` throws `holdLost`. With an `EnsembleClient`, the member
 ///   instead rejoins on the next session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: shares move as in Kafka's cooperative sticky assignment. The recipe is built on ``DistributedLock``
 ///   and ``MasterElection``.
 public struct Partitioner: Sendable {

@@ -24,7 +24,7 @@ public import ConclaveCore
 /// - **Cancellation**: a cancelled worker is shown as failed.
 /// - **Session loss**: a worker keeps running but cannot report, and is shown as lost. A dashboard throws. With an
 ///   `EnsembleClient`, dashboards and reports, including the final report, continue on the next session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: a ``Group`` whose payloads are reports.
 public struct ProgressBoard: Sendable {
     let group: Group

@@ -16,7 +16,7 @@ import RecipeLayouts
 ///   come. Due items that were read together are delivered in order of due time.
 /// - **Layout**: `<path>/queue-|<moment>|<n>`, as in Curator's `DistributedDelayQueue`. The moment is the due time in
 ///   milliseconds since 1970, in hexadecimal. Items without a due time are due at once.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public final class DelayQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }

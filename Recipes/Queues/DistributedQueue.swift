@@ -29,7 +29,7 @@ import RecipeLayouts
 /// - **Session loss**: calls throw, and claimed items become free. A put or take in flight has an unknown outcome. With
 ///   an `EnsembleClient`, all other waiting calls continue on the next session.
 /// - **No herd effect**: waiters form a line, and a new item or a free slot wakes only one of them.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Limits**: a path accepts 2³¹ − 10⁶ items over its lifetime. Each additional concurrent producer may exceed the
 ///   queue's limit by 16 items, or by the size of its batch. An item must be a little smaller than the server's frame
 ///   limit.

@@ -18,7 +18,7 @@ import RecipeLayouts
 /// - **Layout**: `<path>/queue-<priority><n>` as in Curator's `DistributedPriorityQueue`, or
 ///   `<path>/entry-<priority>-<n>` as in kazoo's `Queue`. Items of both layouts share one order, and an item without a
 ///   priority has priority 0.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public final class PriorityQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
     var core: QueueCore<Item> { sessions.core }

@@ -112,7 +112,7 @@ extension Schedule {
         public let pausedMilliseconds: Int64?
         /// Whether a manual run has been requested and has not started yet.
         public let isRunRequested: Bool
-        /// Whether the latest active scheduler supports pauses and manual runs; see `docs/Upgrading.md`.
+        /// Whether the latest active scheduler supports pauses and manual runs; see `docs/reference/Upgrading.md`.
         package let isControlled: Bool
         /// When this status was read, by this machine's clock.
         package let readMilliseconds: Int64

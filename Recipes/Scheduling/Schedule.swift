@@ -20,7 +20,7 @@ import RecipeLayouts
 ///   <doc:NodeLayouts>.
 /// - **Session loss**: the job is cancelled and its run counts as interrupted. With an `EnsembleClient` the process
 ///   stands by again.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 public struct Schedule: Sendable {
     /// The policy for due times that have passed without a run.
     public enum Missed: Hashable, Sendable {

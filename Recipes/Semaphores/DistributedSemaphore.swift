@@ -13,7 +13,7 @@ import RecipeLayouts
 ///
 /// - **Guarantee**: leases are granted only if the total then stays within the current limit. Waiters are served in
 ///   order of arrival, and fencing tokens increase with each grant. The lock guarantees S3 and S5–S9 in
-///   `docs/Safety.md` also apply to leases.
+///   `docs/reference/Safety.md` also apply to leases.
 /// - **Limit**: either a fixed number that all clients must agree on, or a node that can be changed at any time.
 ///   Raising the limit admits waiters at once, and lowering it revokes no lease.
 /// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is a waiter, and
@@ -22,7 +22,7 @@ import RecipeLayouts
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
 /// - **Session loss**: waiters throw `sessionExpired`, and holders lose their leases. A lost connection alone ends
 ///   neither. With an `EnsembleClient`, waiters instead keep waiting on the next session.
-/// - **Cost**: see `docs/RecipeCosts.md`.
+/// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's layout. Curator creates a lease and then waits, whereas this recipe waits and then takes its
 ///   leases in one transaction.
 public struct DistributedSemaphore: Sendable {

@@ -1,5 +1,5 @@
-# An ensemble of three servers on one machine. docs/Containers.md explains how to build the image,
-# and docs/Recovery.md what to do after lost volumes.
+# An ensemble of three servers on one machine. docs/operations/Containers.md explains how to build the image,
+# and docs/operations/Recovery.md what to do after lost volumes.
 #
 #     docker compose -f Sources/Deployment/compose.yaml up --wait
 name: conclave

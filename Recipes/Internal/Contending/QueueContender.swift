@@ -13,7 +13,7 @@ import ConclaveCore
 /// lowest stays the lowest until it is deleted. ``Hold`` explains how a holder stops before its session can expire.
 ///
 /// The fair lock and both sides of the read/write lock use this class as it is. Elections subclass it. Labels such as
-/// S6 refer to the guarantees in `docs/Safety.md`.
+/// S6 refer to the guarantees in `docs/reference/Safety.md`.
 class QueueContender {
     /// The node that represents this contender in the queue.
     struct Node {

@@ -19,8 +19,8 @@ import Synchronization
 /// least 10 ms.
 ///
 /// The window cannot stop a process that pauses between checking and acting, or one whose node another client deletes.
-/// Only the fencing ``token`` and ``guarded(_:)`` keep such late writes out. `docs/Safety.md` states these guarantees
-/// as S3, S4, S5 and S9.
+/// Only the fencing ``token`` and ``guarded(_:)`` keep such late writes out. `docs/reference/Safety.md` states these
+/// guarantees as S3, S4, S5 and S9.
 package final class Hold: Sendable {
     /// How a hold ended.
     package enum Ending: Hashable, Sendable {

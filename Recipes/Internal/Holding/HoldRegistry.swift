@@ -3,7 +3,7 @@ import ConclaveCore
 import Synchronization
 
 /// Tracks the live holds of this process, so that a client reports the loss of a lock before it grants that lock again
-/// (S9 in `docs/Safety.md`).
+/// (S9 in `docs/reference/Safety.md`).
 ///
 /// The event for a holder's deleted node and the listing that grants the next contender reach different tasks. Without
 /// the registry, the new grant could be returned while the old holder still believes that it holds.

@@ -20,7 +20,7 @@ import ConclaveSystem
 ///
 /// When the body ends, the client releases its locks and closes, and then the server stops. If the server's disk
 /// fails, only the server stops: it reports the event `failed`, and the client continues with the other members.
-/// `docs/Embedding.md` explains how to deploy such a service.
+/// `docs/library/Embedding.md` explains how to deploy such a service.
 ///
 /// - Parameters:
 ///   - members: the replicas that run a server, in any order, each as `host` or `host:port`. A member uses its port,

@@ -27,8 +27,8 @@ public struct EmbeddedEnsembleOptions: Sendable {
     /// only TLS.
     public var client: ZooKeeperClient.Options
     /// Keys and values of the server's configuration file, such as `["admin.serverPort": "8080"]`; see
-    /// `docs/ConfigurationKeys.md`. Unknown keys are refused, and so are keys that the members, the data directory
-    /// and the secret already determine.
+    /// `docs/reference/ConfigurationKeys.md`. Unknown keys are refused, and so are keys that the members, the data
+    /// directory and the secret already determine.
     public var serverSettings: [String: String]
     /// Receives the server's events, one at a time and in order. Log them, because they say why a replica is waiting
     /// and whether its disk has failed. The events of the client go to the `instruments` in ``client``. If

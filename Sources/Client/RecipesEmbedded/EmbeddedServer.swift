@@ -87,7 +87,7 @@ final class EmbeddedServer: Sendable {
                 ? "waiting for a majority of \(members) to be running with their data"
                 : "this member has no data yet, and waits until all of \(members) are running or the others have a "
                     + "leader, because a missing member may hold the data. If most members have lost their volumes, "
-                    + "follow docs/Recovery.md"
+                    + "follow docs/operations/Recovery.md"
             events.tell(ServerEvent(.warning, reason, .looking, server: configuration.ensemble?.myID))
         }
     }

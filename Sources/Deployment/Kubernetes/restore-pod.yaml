@@ -1,5 +1,5 @@
 # This temporary pod mounts the volume of a stopped server, so that restored data can be copied onto it.
-# docs/Kubernetes.md has the commands, which also fill in the name of the claim.
+# docs/operations/Kubernetes.md has the commands, which also fill in the name of the claim.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; see docs/Monitoring.md.
+# Alert rules for Prometheus; see docs/operations/Monitoring.md.
 # The name of the scrape job contains "conclave". Servers with equal labels job, namespace and ensemble are one ensemble.
 groups:
   - name: conclave

@@ -1,5 +1,5 @@
 // A service whose three replicas elect a leader among themselves. Start it in three terminals, with the arguments 1, 2
-// and 3. docs/Embedding.md explains what to change for production.
+// and 3. docs/library/Embedding.md explains what to change for production.
 import Foundation
 import RecipesEmbedded
 

@@ -377,8 +377,9 @@ struct Member: Sendable {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
         let emptyStart =
-            " If no server has any, restore a backup (docs/Recovery.md). To begin with an empty tree instead, stop a "
-            + "majority of the servers, run this command on each and start them: " + data.history.command(.acceptLoss)
+            " If no server has any, restore a backup (docs/operations/Recovery.md). To begin with an empty tree "
+            + "instead, stop a majority of the servers, run this command on each and start them: "
+            + data.history.command(.acceptLoss)
         if data.needsHistory {
             elector.awaitHistory()
             actions.log(

@@ -62,7 +62,7 @@ struct ManualServiceTests {
             ("ServerApplications", "runBilling", #filePath + "/../../../../Benchmarks/FirstService/FirstService.swift"),
         ] as [(String, String, String)])
     func sameText(name: String, mark: String, file: String) throws {
-        let page = URL(fileURLWithPath: #filePath + "/../../../../docs/\(name).md").standardized
+        let page = URL(fileURLWithPath: #filePath + "/../../../../docs/library/\(name).md").standardized
         let source = try String(contentsOf: URL(fileURLWithPath: file).standardized, encoding: .utf8).filter {
             !$0.isWhitespace
         }

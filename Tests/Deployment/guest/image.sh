@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs the image and the Compose file with Docker in the virtual machine, as docs/Containers.md describes.
+# Runs the image and the Compose file with Docker in the virtual machine, as docs/operations/Containers.md describes.
 
 export COMPOSE_FILE=Sources/Deployment/compose.yaml
 

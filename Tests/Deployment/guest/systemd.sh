@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Installs the Debian package in the virtual machine, and operates the service as docs/RunningAServer.md describes.
+# Installs the Debian package in the virtual machine, and operates the service as docs/operations/RunningAServer.md describes.
 
 CONFIGURATION=/etc/conclave/zoo.cfg
 export DEBIAN_FRONTEND=noninteractive

@@ -1,7 +1,7 @@
 """Makes each call of a lock or an election beside Curator, kazoo and earlier releases.
 
 After the call, every contender must still get its turn, one at a time, and Curator must list only real candidates,
-except after a hand-over past a latch. docs/CornerCases.md has the table.
+except after a hand-over past a latch. docs/internals/CornerCases.md has the table.
 """
 
 import itertools

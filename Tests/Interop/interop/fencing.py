@@ -1,4 +1,4 @@
-"""Runs the SQL statements of docs/Fencing.md on PostgreSQL and SQLite, in every order in which holders can pause."""
+"""Runs the SQL statements of docs/library/Fencing.md on PostgreSQL and SQLite, in every order in which holders can pause."""
 
 import contextlib
 import glob
@@ -21,7 +21,7 @@ WRITE_ONLY_FENCE = "UPDATE account SET balance = :balance, token = :token WHERE 
 
 
 def statements_of_page():
-    page = Path(ROOT, "docs", "Fencing.md").read_text(encoding="utf-8")
+    page = Path(ROOT, "docs", "library", "Fencing.md").read_text(encoding="utf-8")
     table, = re.findall(r"```sql\n(.*?)```", page, re.DOTALL)
     steps = re.findall(r'"((?:UPDATE|SELECT) [^"]*)"', page)
     expect_equal([step.split()[0] for step in steps], ["UPDATE", "SELECT", "UPDATE"], "the statements of the page")

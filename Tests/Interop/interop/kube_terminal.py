@@ -1,4 +1,4 @@
-"""The terminal of an operator who has a copy of the manifests and follows docs/Kubernetes.md."""
+"""The terminal of an operator who has a copy of the manifests and follows docs/operations/Kubernetes.md."""
 
 import os
 import re
@@ -27,7 +27,7 @@ PASSWORD = "50%s of $HOME's"
 
 def procedures():
     """Returns the code blocks of the page. Each is named by the comment in its first line."""
-    blocks = re.findall(r"^```\w*\n(.*?)^```", Path(ROOT, "docs", "Kubernetes.md").read_text(), re.MULTILINE | re.DOTALL)
+    blocks = re.findall(r"^```\w*\n(.*?)^```", Path(ROOT, "docs", "operations", "Kubernetes.md").read_text(), re.MULTILINE | re.DOTALL)
     named = {block.splitlines()[0].removeprefix("# "): block for block in blocks}
     expect_equal(len(named), len(blocks), "the number of different first lines in the code blocks")
     return named

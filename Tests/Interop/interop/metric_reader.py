@@ -101,5 +101,5 @@ class MetricReader:
         expect_equal([name for name, text in self.helps.items() if not re.fullmatch(r"(\S+ ){3,}\S+\.", text)], [],
                      "metrics whose help is no sentence")
         rows = {f"| `{name}` | {text} |" for name, text in self.helps.items()}
-        listed = set(re.findall(r"^\| `.*", Path(ROOT, "docs/Metrics.md").read_text(), re.MULTILINE))
-        expect(rows == listed, "\n".join(["docs/Metrics.md lacks:", *sorted(rows - listed), "and should lose:", *listed - rows]))
+        listed = set(re.findall(r"^\| `.*", Path(ROOT, "docs/reference/Metrics.md").read_text(), re.MULTILINE))
+        expect(rows == listed, "\n".join(["docs/reference/Metrics.md lacks:", *sorted(rows - listed), "and should lose:", *listed - rows]))

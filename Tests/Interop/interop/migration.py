@@ -12,7 +12,7 @@ from .kazoo_client import quiet
 from .locks import Tool
 from .mixed import elect, everyday, leader_replaced
 
-PAGE = os.path.join(ROOT, "docs", "Migration.md")
+PAGE = os.path.join(ROOT, "docs", "operations", "Migration.md")
 SCRIPTS = "/usr/share/zookeeper/bin"
 SECONDS = 90
 

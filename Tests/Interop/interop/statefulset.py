@@ -1,4 +1,4 @@
-"""Runs the shipped manifests and the procedures of docs/Kubernetes.md on a real control plane, under load.
+"""Runs the shipped manifests and the procedures of docs/operations/Kubernetes.md on a real control plane, under load.
 
 Each scenario is a process in its own network, mount and PID namespaces, so nothing outlives it. That needs root.
 """

@@ -80,11 +80,12 @@ import Testing
     }
 
     @Test("The manual's table of contents links to every page")
-    func everyPageIsListed() throws {
+    func everyPageIsListed() {
         for page in pages.keys where page.hasPrefix("docs/") && !page.hasSuffix("/README.md") {
-            let parts = page.split(separator: "/")
-            let contents = (parts.dropLast() + ["README.md"]).joined(separator: "/")
-            let link = "](" + (try #require(parts.last))
+            // The pages on protocols have a table of contents of their own.
+            let folder = page.hasPrefix("docs/protocol/") ? "docs/protocol/" : "docs/"
+            let contents = folder + "README.md"
+            let link = "](\(page.dropFirst(folder.count))"
             #expect(pages[contents]?.contains(link) == true, "\(page) is missing in \(contents)")
         }
     }

@@ -39,7 +39,7 @@ struct HealingTests {
         ring.heal(behind)
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
-        #expect(ring.hasSaid(victim, "conclave data recover") && ring.hasSaid(victim, "docs/Recovery.md"))
+        #expect(ring.hasSaid(victim, "conclave data recover") && ring.hasSaid(victim, "docs/operations/Recovery.md"))
 
         ring.heal()
         ring.advance(milliseconds: 5_000)

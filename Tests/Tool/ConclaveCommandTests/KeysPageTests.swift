@@ -9,7 +9,7 @@ struct KeysPageTests {
             .deletingLastPathComponent()
             .deletingLastPathComponent()
         let page = try String(
-            contentsOf: root.appending(path: "docs/ConfigurationKeys.md"), encoding: .utf8)
+            contentsOf: root.appending(path: "docs/reference/ConfigurationKeys.md"), encoding: .utf8)
         #expect(page == ConfigurationPage.markdown.joined(separator: "\n") + "\n")
     }
 }

@@ -8,7 +8,7 @@ struct LimitsPageTests {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
             .deletingLastPathComponent()
-        let page = try String(contentsOf: root.appending(path: "docs/Limits.md"), encoding: .utf8)
+        let page = try String(contentsOf: root.appending(path: "docs/reference/Limits.md"), encoding: .utf8)
         #expect(page == LimitsPage.markdown.joined(separator: "\n") + "\n")
     }
 }

@@ -1,5 +1,5 @@
-# An ensemble of three. docs/Kubernetes.md explains how to start and scale it,
-# and docs/Recovery.md what to do after lost volumes.
+# An ensemble of three. docs/operations/Kubernetes.md explains how to start and scale it,
+# and docs/operations/Recovery.md what to do after lost volumes.
 
 # Gives each pod a name, such as conclave-0.conclave.
 apiVersion: v1

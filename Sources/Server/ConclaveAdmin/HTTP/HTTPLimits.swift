@@ -74,7 +74,7 @@ package enum HTTPLimits {
         "searches of the console that run at once", 16, .items, beyond: "Status 429. The page tries again.",
         reason: "All searches share half a millisecond of each iteration of the server's event loop.")
 
-    /// The limits above, grouped for the generated page docs/Limits.md.
+    /// The limits above, grouped for the generated page docs/reference/Limits.md.
     package static let all: [(title: String, limits: [Limit])] = [
         (
             "Admin port and console",

@@ -13,7 +13,7 @@ struct RecoveryAdvice {
         let hasLeader: Bool
     }
 
-    private static let page = "See docs/Recovery.md"
+    private static let page = "See docs/operations/Recovery.md"
 
     let own: HistorySummary
     let peers: [Peer]
@@ -35,12 +35,12 @@ struct RecoveryAdvice {
                 + "To go on with it, run 'conclave data recover' on server \(newest.server) and restart it. \(Self.page)"
         }
         guard own.hasData else {
-            return start + "No server that answers has any data, so restore a backup (docs/Recovery.md). To begin with "
-                + "an empty tree instead, stop a majority of the servers, run this command on each and start them: "
-                + stored.command(.acceptLoss)
+            return start + "No server that answers has any data, so restore a backup (docs/operations/Recovery.md). To "
+                + "begin with an empty tree instead, stop a majority of the servers, run this command on each and "
+                + "start them: " + stored.command(.acceptLoss)
         }
-        return start + "No server that answers has newer data than this one (docs/Recovery.md). To go on with the "
-            + "intact part of its files, \(recoverHere)"
+        return start + "No server that answers has newer data than this one (docs/operations/Recovery.md). To go on "
+            + "with the intact part of its files, \(recoverHere)"
     }
 
     /// The advice for a server whose history differs from that of other voters.
@@ -62,13 +62,14 @@ struct RecoveryAdvice {
             if successor != nil, peers.contains(where: { $0.hasLeader && $0.greeting.id == own.id }) {
                 return
                     "another history has replaced its history, but no server that answers has that one, and the others "
-                    + "have a leader in the old one (docs/Recovery.md). If the other history is gone for good and this server "
-                    + "is to rejoin them, stop it, run this command and start it: " + stored.command(.acceptLoss)
+                    + "have a leader in the old one (docs/operations/Recovery.md). If the other history is gone for "
+                    + "good and this server is to rejoin them, stop it, run this command and start it: "
+                    + stored.command(.acceptLoss)
             }
             return successor.map {
                 "history \($0) has replaced its history, and no server that answers has that one. Start the servers "
-                    + "that are down (docs/Recovery.md). If that history is gone for good, choose the server with the "
-                    + "newest data. If that is this one, \(recoverHere)"
+                    + "that are down (docs/operations/Recovery.md). If that history is gone for good, choose the "
+                    + "server with the newest data. If that is this one, \(recoverHere)"
             }
         }
         let sides =
@@ -76,7 +77,8 @@ struct RecoveryAdvice {
             + "(\(rival.greeting.lastText)). "
         guard rival.greeting.hasData || !own.hasData else {
             return sides
-                + "That history has no transaction (docs/Recovery.md). To replace it with this one, \(recoverHere)"
+                + "That history has no transaction (docs/operations/Recovery.md). To replace it with this one, "
+                + recoverHere
         }
         // Copies that have diverged can each have the later write, one by its zxid and one by its time.
         let hasNewerWrites = rival.greeting.fork.map(own.hasWrites) == true
@@ -84,7 +86,7 @@ struct RecoveryAdvice {
         if hasNewerWrites, !lacksWrites, !rival.hasLeader {
             return sides
                 + "Server \(rival.server) was recovered from a copy that lacks this server's newest writes, so "
-                + "this server does not follow it (docs/Recovery.md). To keep those writes, \(recoverHere)"
+                + "this server does not follow it (docs/operations/Recovery.md). To keep those writes, \(recoverHere)"
         }
         if lacksWrites, !hasNewerWrites, !rival.hasLeader {
             return sides
@@ -109,8 +111,8 @@ struct RecoveryAdvice {
             } else {
                 rival.hasLeader ? "That history has a leader" : "Start the servers that are down"
             }
-        return sides + "\(state). If this server has the data that you need, see docs/Recovery.md. To join \(id) "
-            + "instead, \(giveUpHere)"
+        return sides + "\(state). If this server has the data that you need, see docs/operations/Recovery.md. To join "
+            + "\(id) instead, \(giveUpHere)"
     }
 }
 

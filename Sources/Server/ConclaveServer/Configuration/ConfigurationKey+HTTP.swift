@@ -10,7 +10,7 @@ extension ConfigurationKey {
     fileprivate static let admin: [ConfigurationKey] = [
         .property(
             "admin.enableServer", .special(.http(.enable)), "`true` if another `admin.` key is set",
-            "open the admin port. Apache's default is `true`; see [Console and admin port](AdminPort.md)"
+            "open the admin port. Apache's default is `true`; see [Console and admin port](../operations/AdminPort.md)"
         )
         .protects(.off, otherwise: "the admin port may be open"),
         .property(
@@ -66,7 +66,7 @@ extension ConfigurationKey {
     private static let prometheus: [ConfigurationKey] = [
         .property(
             "metricsProvider.className", .special(.http(.provider)), "none",
-            "`\(prometheusProvider)` opens a port with `/metrics`; see [Monitoring](Monitoring.md)"),
+            "`\(prometheusProvider)` opens a port with `/metrics`; see [Monitoring](../operations/Monitoring.md)"),
         .property(
             "metricsProvider.httpHost", .optionalText(\.http.metricsAddress), "`127.0.0.1`",
             "the address on which the port listens. Apache's default is `0.0.0.0`"),

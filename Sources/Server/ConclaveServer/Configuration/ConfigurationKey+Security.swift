@@ -13,7 +13,8 @@ extension ConfigurationKey {
     private static let clientTLS: [ConfigurationKey] = [
         .file(
             "secureClientPort", .special(.security(.port)), "none",
-            "the port for clients with TLS. With it, `clientPort` may be left out; see [TLS and certificates](TLS.md)"
+            "the port for clients with TLS. With it, `clientPort` may be left out; see "
+                + "[TLS and certificates](../operations/TLS.md)"
         )
         .protects(.anyText, otherwise: "clients have no port with TLS"),
         .file(
@@ -43,7 +44,7 @@ extension ConfigurationKey {
         .file(
             "conclave.ignoreListedClientPort", .flag(\.security.ignoresListedPort), "`false`",
             "ignore the client port in the `server.N` line, so that only `clientPort` opens a plaintext port. "
-                + "A [reconfiguration](Reconfiguration.md) can set this key"
+                + "A [reconfiguration](../operations/Reconfiguration.md) can set this key"
         )
         .protects(.on, otherwise: "the server list opens a plaintext port"),
         .property(
@@ -59,7 +60,8 @@ extension ConfigurationKey {
     private static let quorumTLS: [ConfigurationKey] = [
         .member(
             "sslQuorum", .file, .flag(\.security.dialsWithTLS), "`false`",
-            "connect to other servers with TLS, and accept nothing else; see [TLS and certificates](TLS.md)"
+            "connect to other servers with TLS, and accept nothing else; see "
+                + "[TLS and certificates](../operations/TLS.md)"
         )
         .protects(.on, otherwise: "servers talk to each other without TLS"),
         .member(
@@ -164,7 +166,8 @@ extension ConfigurationKey {
     private static let logins: [ConfigurationKey] = [
         .file(
             "conclave.loginFile", .optionalText(\.security.loginFile), "none",
-            "a JAAS login file. `conclave server` also finds it in `SERVER_JVMFLAGS`; see [SASL](SASLAndKerberos.md)"
+            "a JAAS login file. `conclave server` also finds it in `SERVER_JVMFLAGS`; see "
+                + "[SASL](../operations/SASLAndKerberos.md)"
         )
         .protects(.anyText, otherwise: "nobody can log in"),
         .file(

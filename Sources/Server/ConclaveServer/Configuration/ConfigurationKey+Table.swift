@@ -39,7 +39,7 @@ extension ConfigurationKey {
             "the listen backlog: connections that the system may hold before they are accepted"),
         .property(
             "4lw.commands.whitelist", .special(.words), "`srvr`",
-            "the four-letter words that are answered, or `*`; see [Monitoring](Monitoring.md)"),
+            "the four-letter words that are answered, or `*`; see [Monitoring](../operations/Monitoring.md)"),
     ]
 
     private static let sessions: [ConfigurationKey] = [
@@ -216,7 +216,7 @@ extension ConfigurationKey {
         .protects(.off, otherwise: "clients can authenticate by digest"),
         .property(
             "DigestAuthenticationProvider.superDigest", .special(.superDigest), "none",
-            "the digest of [the super user](ACLsAndAuditLog.md#the-super-user), whom no ACL restricts"),
+            "the digest of [the super user](../operations/ACLsAndAuditLog.md#the-super-user), whom no ACL restricts"),
         .property(
             "DigestAuthenticationProvider.digestAlg", .special(.digestAlgorithm), "`SHA1`",
             "the hash function for `digest` ids: `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`. Use the same on all servers; "

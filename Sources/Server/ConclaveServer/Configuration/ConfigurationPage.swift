@@ -37,7 +37,9 @@ package enum ConfigurationPage {
             if let text = introductions[section.title] { lines += [text, ""] }
             lines += ["| Key | Default | Means |", "|---|---|---|"]
             if section.title == "Ensembles" {
-                lines.append("| `server.N`, `group.N`, `weight.N` | | the members; see [Ensembles](Ensembles.md) |")
+                lines.append(
+                    "| `server.N`, `group.N`, `weight.N` | | the members; see "
+                        + "[Ensembles](../operations/Ensembles.md) |")
             }
             lines += section.keys.map {
                 "| `\(title(of: $0))`\($0.protection == nil ? "" : " (protects)") | \($0.standard) | \($0.meaning) |"
@@ -62,7 +64,7 @@ package enum ConfigurationPage {
     }
 
     private static let head = [
-        "# Configuration keys", "",
+        "# Configuration keys", "", "[Manual](../README.md) › Reference", "",
         "Every key of a server's configuration file.", "",
         "The file has the form of Apache ZooKeeper's `zoo.cfg`: `key=value`, comments begin with `#`. These are all keys of Apache",
         "ZooKeeper 3.9's administrator's guide and all keys of Conclave. A server names each line that has no effect, and suggests the",
@@ -84,7 +86,7 @@ package enum ConfigurationPage {
         "| an invalid value | The server does not start. For a key that Apache reads as a Java property, such as `snapCount`, it "
             + "warns and uses the default instead, even if quotes or a comment make the value invalid. |",
         "| a misspelt key or an invalid value, where the table says *protects* | The server "
-            + "[does not start](SecurityInternals.md#settings-that-protect). |",
+            + "[does not start](../internals/SecurityInternals.md#settings-that-protect). |",
     ]
 
     private static let introductions = [

@@ -43,7 +43,7 @@ package struct StoredMemberList {
         ZooKeeperError(
             .badConfiguration,
             message: "this replica is one of the members in \(files.main), and a rolling restart cannot change them "
-                + "safely; pass the previous list and role, or see docs/Embedding.md#change-the-members")
+                + "safely; pass the previous list and role, or see docs/library/Embedding.md#change-the-members")
     }
 
     /// Records the configured list, or throws if the server has already joined an ensemble that has other members.

@@ -25,6 +25,6 @@ package enum FirstEpoch {
     /// The warning that announces a history which begins without data.
     package static func announcement(of epoch: Int64) -> String {
         "this server begins a new history with an empty tree, and with fencing tokens above \(epoch << 32); if this is "
-            + "not the first start, the earlier data is missing: see docs/Recovery.md"
+            + "not the first start, the earlier data is missing: see docs/operations/Recovery.md"
     }
 }

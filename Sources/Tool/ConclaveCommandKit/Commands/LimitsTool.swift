@@ -31,10 +31,10 @@ package enum LimitsPage {
             }.dropLast())
     }
 
-    /// The page `docs/Limits.md`.
+    /// The page `docs/reference/Limits.md`.
     package static var markdown: [String] {
         var lines = [
-            "# Limits", "",
+            "# Limits", "", "[Manual](../README.md) › Reference", "",
             "This page lists each limit, what happens when it is exceeded, and the setting that changes it.", "",
             "## Overview",
             "",

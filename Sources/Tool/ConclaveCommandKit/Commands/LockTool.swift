@@ -51,7 +51,7 @@ package enum LockTool: ToolCommand {
               CONCLAVE_HELD           the locks that COMMAND runs under
 
             Record the fencing token in your database before the first read, and send it with every write. The \
-            database must reject tokens that are lower than the recorded one (see docs/Fencing.md). \
+            database must reject tokens that are lower than the recorded one (see docs/library/Fencing.md). \
             CONCLAVE_HELD lets a nested 'conclave lock' on the same lock fail immediately instead of deadlocking.
 
             The lock is compatible with DistributedLock and Curator's InterProcessMutex. With --shared or --exclusive, \

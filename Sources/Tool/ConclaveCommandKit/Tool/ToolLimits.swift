@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The limits of the command-line tool, which also appear in docs/Limits.md.
+/// The limits of the command-line tool, which also appear in docs/reference/Limits.md.
 enum ToolLimits {
     static let input = Limit(
         "standard input that is read whole, or one line of it", 268_435_456, .bytes,

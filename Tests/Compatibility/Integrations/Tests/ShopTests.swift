@@ -13,7 +13,7 @@ struct ShopTests {
         let tests = URL(filePath: #filePath).deletingLastPathComponent()
         let source = try String(contentsOf: tests.appending(path: "../Sources/Shop/main.swift"), encoding: .utf8)
         let page = try String(
-            contentsOf: tests.appending(path: "../../../../docs/ServerApplications.md"), encoding: .utf8)
+            contentsOf: tests.appending(path: "../../../../docs/library/ServerApplications.md"), encoding: .utf8)
         #expect(source.count { $0 == "\n" } <= 30)
         #expect(page.contains(source[try #require(source.firstRange(of: "\n\n")).upperBound...]))
     }
@@ -24,7 +24,7 @@ struct ShopTests {
         let source = try String(
             contentsOf: tests.appending(path: "../Sources/Adapters/RecipeService.swift"), encoding: .utf8)
         let page = try String(
-            contentsOf: tests.appending(path: "../../../../docs/ServerApplications.md"), encoding: .utf8)
+            contentsOf: tests.appending(path: "../../../../docs/library/ServerApplications.md"), encoding: .utf8)
         let adapter = source.trimmingPrefix("// swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation\n")
         #expect(adapter.count { $0 == "\n" } <= 15)
         #expect(page.contains("```\n\(adapter)```\n"))

@@ -1,1 +1,1 @@
-"""Checks that follow docs/Recovery.md with real processes."""
+"""Checks that follow docs/operations/Recovery.md with real processes."""

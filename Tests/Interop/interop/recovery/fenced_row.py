@@ -1,4 +1,4 @@
-"""A PostgreSQL row that is fenced as docs/Fencing.md teaches accepts the next holder after each kind of recovery.
+"""A PostgreSQL row that is fenced as docs/library/Fencing.md teaches accepts the next holder after each kind of recovery.
 
 Wherever it can, a case lets the row see a token that the surviving data does not know.
 """

@@ -112,7 +112,7 @@ def lose_majority(ensemble):
 
 def recover(server, ids=IDS):
     """Runs the page's commands on a stopped server. `ids` replaces the page's value of --ids."""
-    page = Path(ROOT, "docs", "Recovery.md").read_text(encoding="utf-8")
+    page = Path(ROOT, "docs", "operations", "Recovery.md").read_text(encoding="utf-8")
     commands = re.findall(rf"^ +conclave (data \w+ {PAGE_DIRECTORY}.*)$", page, re.MULTILINE)
     expect_equal([command.split()[1] for command in commands], ["show", "recover"], "the commands of the page")
     replacements = {PAGE_DIRECTORY: server.data, "none": ids}

@@ -12,7 +12,7 @@ QUESTIONS = {
     "distributed lock": "ExclusiveLock",
     "fencing token": "Fencing",
     "service discovery": "ServiceDiscovery",
-    "group membership": "GroupMembership",
+    "group membership": "ServiceDiscovery",
     "two-phase commit": "TwoPhaseCommit",
     "session expiration": "Sessions",
     "ephemeral node": "NodesAndTransactions",

@@ -91,5 +91,5 @@ def write(pages: Path, catalogue: Path, names: set[str]) -> None:
         text = convert(page, symbols, names)
         goal = catalogue / f"{article(page, symbols)}.md"
         goal.write_text(landing_page(text) if page.name == INDEX else text, encoding="utf-8")
-    for image in pages.rglob("*.png"):
+    for image in (pages / "images").iterdir():
         shutil.copy(image, catalogue)

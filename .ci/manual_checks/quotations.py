@@ -16,8 +16,9 @@ CODE_FILES = (
 )
 # Names that the manual mentions and that only other projects define.
 FOREIGN_NAMES = {
-    "ActiveStandbyElector", "DistributedAtomicInteger", "DistributedDelayQueue", "DistributedPriorityQueue",
-    "LeaderLatch", "Lock", "ReadLock", "SnapshotFormatter", "TxnLogToolkit", "WatchManagerOptimized", "WriteLock",
+    "ActiveStandbyElector", "CuratorFrameworkFactory", "DistributedAtomicInteger", "DistributedDelayQueue",
+    "DistributedPriorityQueue", "LeaderLatch", "Lock", "ReadLock", "SnapshotFormatter", "TxnLogToolkit",
+    "WatchManagerOptimized", "WriteLock",
 }
 
 

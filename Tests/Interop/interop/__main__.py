@@ -21,7 +21,7 @@ MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partit
            "failover", "differential", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "metric_causes", "alerts", "recipe_views", "databases", "engines",
-           "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers")
+           "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "production.page")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million",
@@ -35,7 +35,7 @@ BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-kill
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
 SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
-        "sasl-flapping", "words-once", "recovery-")
+        "sasl-flapping", "words-once", "recovery-", "production")
 
 
 class Check(typing.NamedTuple):

@@ -1,0 +1,1 @@
+"""Checks that follow docs/operations/Production.md with real processes."""

@@ -5,7 +5,9 @@ Words are counted as `wc -w` counts them, so code and the bars of tables are inc
 import re
 from pathlib import Path
 
-GENERATED = {"CommandLineTool.md", "ConfigurationKeys.md", "Limits.md"}
+from . import markdown
+
+GENERATED = {"reference/CommandLineTool.md", "reference/ConfigurationKeys.md", "reference/Limits.md"}
 WORD_LIMITS = {("README.md", "docs/library/GettingStarted.md"): 4_000, ("docs/library/ExclusiveLock.md",): 600}
 GLOSSARY_LIMIT = 40
 
@@ -30,6 +32,8 @@ def report(root: Path) -> list[str]:
     """Prints all counts, and returns the complaints of `check`."""
     for what, count, _ in measure(root):
         print(f"{count:7,} {what}")
+    pages = markdown.manual(root / "docs")
+    print(f"{sum(map(words, pages)):7,} words in all {len(pages)} pages, without those on protocols")
     for part in (root / "docs/README.md").read_text(encoding="utf-8").split("\n## ")[1:]:
         names = set(re.findall(r"\]\(([^)#]+\.md)", part)) - GENERATED
         total = sum(words(root / "docs" / name) for name in names)

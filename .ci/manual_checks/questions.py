@@ -1,4 +1,4 @@
-"""Searches the manual for the words of ZooKeeper's and etcd's documentation."""
+"""Looks for answers in the manual as a reader does: by a text search, and by following links from the README."""
 import re
 from pathlib import Path
 
@@ -40,6 +40,21 @@ QUESTIONS = {
     "throughput": "Performance",
 }
 
+# What a newcomer asks, and the section that answers it.
+FIRST_QUESTIONS = {
+    "How do I add the package?": "library/GettingStarted.md#take-your-first-lock",
+    "How do I test my code?": "library/TestingYourCode.md",
+    "What if a holder crashes?": "library/ExclusiveLock.md#when-something-fails",
+    "What replaces LeaderLatch?": "library/ChoosingARecipe.md#names-in-curator-kazoo-and-etcd",
+    "How do I install a server?": "operations/Production.md#install",
+    "Two disks are lost; what now?": "operations/Recovery.md#recover-from-a-survivor",
+    "How short can a session be?": "library/Sessions.md#choose-the-session-timeout",
+    "What is a safe production setup?": "operations/Production.md#configure-and-start-the-servers",
+    "What hardware do I need?": "operations/Production.md#choose-the-hardware",
+    "Where is the API reference?": "README.md#the-api-reference",
+}
+CLICKS = 2
+
 
 def score(page: Path, phrase: str) -> tuple[int, int, int]:
     """How often a phrase occurs in the title, in the headings and in the whole text, compared in that order.
@@ -67,4 +82,18 @@ def check(root: Path, questions: dict[str, str] = QUESTIONS) -> list[str]:
             complaints.append(f'{answer}: a search for "{phrase}" does not find it')
         elif len(ahead) >= HITS:
             complaints.append(f'{answer}: a search for "{phrase}" finds it after {", ".join(ahead)}')
+    return complaints
+
+
+def check_clicks(root: Path, questions: dict[str, str] = FIRST_QUESTIONS) -> list[str]:
+    """Each answer exists, and its page is at most two links away from the README."""
+    reached = {(root / "README.md").resolve()}
+    for _ in range(CLICKS):
+        reached |= {(page.parent / link[3].partition("#")[0]).resolve() for page in reached if page.suffix == ".md" and page.exists()
+                    for link in markdown.LINK.finditer(page.read_text(encoding="utf-8"))}
+    complaints = []
+    for question, answer in questions.items():
+        fault = markdown.link_fault(root, root / "docs/README.md", answer)
+        if fault or (root / "docs" / answer.partition("#")[0]).resolve() not in reached:
+            complaints.append(f'"{question}": {answer}: {fault or f"more than {CLICKS} clicks from the README"}')
     return complaints

@@ -31,6 +31,10 @@ def search(root: Path) -> list[str]:
     return questions.check(root, {"split brain": "A"})
 
 
+def click(root: Path) -> list[str]:
+    return questions.check_clicks(root, {"What is B?": "A.md#b-c"})
+
+
 # The check, a file, a text in it, what replaces that text, and a part of the complaint.
 MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (markdown.check_links, "README.md", "docs/A.md", "docs/Z.md", "no such file"),
@@ -53,6 +57,8 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (markdown.check_tables, "README.md", "|---|---|\n", "|---|---|\n\n", "outside a table"),
     (search, "docs/A.md", "brain", "mind", "does not find it"),
     (search, "README.md", "# Top", "# Split brain", "finds it after"),
+    (click, "README.md", "docs/A.md#b-c-1", "docs/B.md", "more than 2 clicks"),
+    (click, "docs/A.md", "## B, `c`", "## D", "no such heading"),
     (quotations.check_messages, "Sources/A.swift", "is full", "has no room", "no source file says"),
     (quotations.check_messages, "Sources/A.swift", "log(", "// log(", "no source file says"),
     (quotations.check_names, "docs/D.md", "MultiLock", "MultiLoc", "the name MultiLoc"),

@@ -20,6 +20,8 @@ COPY --from=build /out/conclave /usr/local/bin/conclave
 
 # The folders and the user id are those of ZooKeeper's official image, so its volumes fit.
 ENV ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog
+# Swift's backtracer would keep a server that has trapped alive for seconds. The trap's message is still printed.
+ENV SWIFT_BACKTRACE=enable=no
 USER 1000:1000
 VOLUME ["/data", "/datalog"]
 EXPOSE 2181 2888 3888 8080

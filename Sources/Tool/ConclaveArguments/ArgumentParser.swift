@@ -82,7 +82,11 @@ package struct ArgumentParser: Sendable {
     ) throws(UsageError) {
         let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         guard let option = command.options.first(where: { $0.name == parts[0] || $0.short == parts[0] }) else {
-            throw UsageError("unknown option \(parts[0])" + hint(for: parts[0]))
+            let surplus = arguments.positional.count - command.arguments.upperBound
+            let namesAction = command.actions.contains { $0.name == arguments.positional.first }
+            let belongsToProgram = command.form == .runsCommand && !namesAction && surplus > 0 && !rest.contains("--")
+            let advice = belongsToProgram ? "; write -- before the command to run" : hint(for: parts[0])
+            throw UsageError("unknown option \(parts[0])" + advice)
         }
         if !option.repeats, arguments.has(option) { throw UsageError("\(option.name) is given twice") }
         guard let valueName = option.value else {

@@ -16,6 +16,8 @@ package struct CommandSpecification: Sendable {
     package let summary: String
     /// The synopsis that follows the command's name in the usage line.
     package let usage: String
+    /// Typical command lines, one on each line. The help shows them before the details.
+    package let examples: String
     package let details: String
     package let form: Form
     /// The subcommands that the first argument can name.
@@ -36,14 +38,15 @@ package struct CommandSpecification: Sendable {
     ///
     /// - Parameter besides: Additional subcommands that the first argument can select instead of the main form.
     package init(
-        _ name: String, summary: String, usage: String, details: String = "", form: Form = .mixed,
-        besides: [ActionSpecification] = [], options: [OptionSpecification] = [], arguments: ClosedRange<Int> = 0...0,
-        offers: Offer = .nothing,
+        _ name: String, summary: String, usage: String, examples: String = "", details: String = "",
+        form: Form = .mixed, besides: [ActionSpecification] = [], options: [OptionSpecification] = [],
+        arguments: ClosedRange<Int> = 0...0, offers: Offer = .nothing,
         statuses: [(status: Int32, meaning: String)] = [], isHidden: Bool = false
     ) {
         self.name = name
         self.summary = summary
         self.usage = usage
+        self.examples = examples
         self.details = details
         self.form = form
         actions = besides
@@ -58,12 +61,13 @@ package struct CommandSpecification: Sendable {
     /// Creates a command whose first argument must name one of `actions`.
     package init(
         _ name: String, summary: String, usage: String = "ACTION PATH … [OPTIONS]", actions: [ActionSpecification],
-        details: String = "", options: [OptionSpecification] = [], rejectsUnusedOptions: Bool = false,
-        statuses: [(status: Int32, meaning: String)] = []
+        examples: String = "", details: String = "", options: [OptionSpecification] = [],
+        rejectsUnusedOptions: Bool = false, statuses: [(status: Int32, meaning: String)] = []
     ) {
         self.name = name
         self.summary = summary
         self.usage = usage
+        self.examples = examples
         self.details = details
         form = .mixed
         self.actions = actions

@@ -71,7 +71,7 @@ function ensembleView(state) {
     make('div',
       state.role === 'standalone' ? make('h1', 'This server stands alone') :
         leader ? make('h1', `Server ${leader.id} leads`) : make('h1.bad', 'This server has no leader'),
-      remark(`Conclave ${state.release}, up for ${span(state.uptime)}`, state.history && `, history ${state.history}`)),
+      remark(`Conclave ${state.release}, up for ${span(state.uptime)}`, state.history && `, cluster id ${state.history}`)),
     quorumNotice(state, leader),
     make('section.crowded', make('h2', 'Servers'),
       table(['Server', 'Role', 'Zxid', 'Behind', 'Connections', 'Queued', 'Latency', 'Admin port'], state.members.map(serverRow)),
@@ -96,7 +96,7 @@ function timeLine({events, now}) {
     piece.style.flexGrow = Math.max(1, stage.lasted);
     return piece;
   });
-  return card('Elections', make('div.band', band), table(['Time', '', 'For'], stages.reverse().map(stage =>
+  return card('Server elections', make('div.band', band), table(['Time', '', 'For'], stages.reverse().map(stage =>
     [make('span.soft', date(stage.time)), make('span.' + stage.tone, text(stage.text)), span(stage.lasted)])));
 }
 

@@ -9,6 +9,10 @@ extension HelpText {
             text += "       \(tool) \(command.name) ACTION … [OPTIONS]\n"
         }
         text += "\n" + wrap(command.summary.prefix(1).uppercased() + command.summary.dropFirst() + ".", width: width)
+        if !command.examples.isEmpty {
+            text += "\n" + style.bold("Examples:") + "\n"
+            for example in command.examples.split(separator: "\n") { text += "  \(example)\n" }
+        }
         if !command.actions.isEmpty {
             text += "\n" + style.bold("Actions:") + "\n"
             text += columns(command.actions.map { ($0.call, $0.help) }, width: width)

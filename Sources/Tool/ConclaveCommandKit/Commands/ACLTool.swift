@@ -17,13 +17,14 @@ package enum ACLTool: ToolCommand {
             .init("check", "PATH", arguments: 1...1, help: "list the world-writable nodes at and below PATH"),
             .init("set", "PATH LIST", arguments: 2...2, help: "replace the access control list"),
         ],
+        examples: """
+            conclave acl set --recursive /shop x509:CN=shop:cdrwa,x509:CN=monitor:r
+            conclave acl check /shop
+            """,
         details: """
             LIST is SCHEME:ID:PERMISSIONS[,…]. The permissions are c (create), d (delete), r (read), w (write) and a \
             (admin). auth::cdrwa grants all of them to the identities that this command connects with. Nodes that are \
             created while the set action is running may be missed, so run the check action afterwards.
-
-              conclave acl set --recursive /shop x509:CN=shop:cdrwa,x509:CN=monitor:r
-              conclave acl check /shop
             """,
         options: [recursive, readable] + ConnectionOptions.all,
         statuses: [(ExitCode.failed, "check found unprotected nodes, or a node could not be read or changed")]

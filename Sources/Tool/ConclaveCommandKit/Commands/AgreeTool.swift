@@ -42,6 +42,10 @@ package enum AgreeTool: ToolCommand {
                 "forget", "PATH [ID]", arguments: 1...2,
                 help: "remove a change that is no longer needed, or a participant"),
         ],
+        examples: """
+            conclave agree participate /releases web-1 -- ./switch.sh
+            conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m
+            """,
         details: """
             CONCLAVE_STEP tells COMMAND which step to perform:
               can-commit  exit with 0 if the change is possible
@@ -53,15 +57,10 @@ package enum AgreeTool: ToolCommand {
             also in CONCLAVE_CHANGE. CONCLAVE_FENCING_TOKEN increases with each process that serves as NAME. Repeating \
             a proposal returns the same decision, so use a new ID to retry an aborted change.
 
-            \(LockTool.jobs) To start a service from COMMAND, use setsid or the service's supervisor.
-
-            \(LockTool.cutOff)
+            \(LockTool.supervision) To start a service from COMMAND, use setsid or the service's supervisor.
 
             A participant that you remove with the forget action never learns the decisions, so you must commit or \
             undo its prepared changes.
-
-              conclave agree participate /releases web-1 -- ./switch.sh
-              conclave agree propose /releases r42 v1.7.0 --to web-1,web-2 --timeout 2m
             """,
         options: [to, timeout, wait, waitTimeout, jobs, identity, timeLimit, drain, grace, quiet, json, participant]
             + ConnectionOptions.all, rejectsUnusedOptions: true,

@@ -28,6 +28,7 @@ package enum BackupTool: ToolCommand {
     package static let specification = CommandSpecification(
         "backup", summary: "back up a server's history for point-in-time restore",
         usage: "[SOURCE] BACKUP [OPTIONS]",
+        examples: "conclave backup /var/lib/conclave /backup/conclave --follow --keep 30d",
         details: """
             SOURCE is the data directory or configuration file of a Conclave or Apache ZooKeeper server, which may be \
             running. It can also be a Conclave server's admin port, as http://HOST:PORT or https://HOST:PORT, which \

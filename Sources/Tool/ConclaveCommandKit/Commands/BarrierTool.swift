@@ -44,6 +44,10 @@ package enum BarrierTool: ToolCommand {
                 "count-down", "PATH", arguments: 1...1, help: "count the latch down and print the remaining count"),
             .init("await", "PATH", arguments: 1...1, help: "wait until --count clients have counted down"),
         ],
+        examples: """
+            conclave barrier together /barriers/load --count 8 -- ./load-generator
+            conclave barrier await /latches/loaded --count 12 --timeout 5m && ./start
+            """,
         details: """
             A gate is closed while its node exists, like Curator's DistributedBarrier and kazoo's Barrier.
 
@@ -54,9 +58,6 @@ package enum BarrierTool: ToolCommand {
             DoubleBarrier. \(LockTool.jobs)
 
             A latch stays open once all participants have counted down.
-
-              conclave barrier together /barriers/load --count 8 -- ./load-generator
-              conclave barrier await /latches/loaded --count 12 --timeout 5m && ./start
             """,
         options: [count, timeout, breaks, identity, quiet, json] + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [

@@ -19,6 +19,10 @@ package enum CertificatesTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "certificates", summary: "create a CA, and issue and revoke certificates for TLS", usage: "DIRECTORY [OPTIONS]",
+        examples: """
+            conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
+            conclave certificates keys --revoke keys/client-shop.pem --client shop
+            """,
         details: """
             This command is meant for tests and small installations, and requires the OpenSSL library. The first call \
             creates a CA that is valid for ten years. Give ca.pem to every server and client, and keep ca-key.pem \
@@ -30,9 +34,6 @@ package enum CertificatesTool: ToolCommand {
             ca-crl.pem contains the CA and its revocation list (CRL), and is the trust store for servers with \
             ssl.crl=true. Renewing does not revoke the old certificate, and --revoke needs the old file. If one call \
             both revokes and issues certificates, it revokes first.
-
-              conclave certificates keys --host zk1.example,10.0.0.1 --host zk2.example --client shop
-              conclave certificates keys --revoke keys/client-shop.pem --client shop
             """,
         options: [host, client, days, revoke], arguments: 1...1, offers: .directories,
         statuses: [(ExitCode.failed, "OpenSSL is not available, or a file cannot be read or written")])

@@ -33,11 +33,12 @@ package enum CommandsTool: ToolCommand {
             .init("prune", "PATH", arguments: 1...1, help: "remove all but the newest commands"),
             .init("forget", "PATH CLIENT", arguments: 2...2, help: "remove a client and stop waiting for it"),
         ],
+        examples: """
+            conclave commands publish /control "reload" --wait --timeout 1m
+            conclave commands follow /control host-7 | while read -r line; do ./do "$line"; done
+            """,
         details: """
             After an outage, the follow action resumes with the first command that it has not acknowledged.
-
-              conclave commands publish /control "reload" --wait --timeout 1m
-              conclave commands follow /control host-7 | while read -r line; do ./do "$line"; done
             """,
         options: [json, wait, timeout, oldest, count, keep] + ConnectionOptions.all, rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses + [

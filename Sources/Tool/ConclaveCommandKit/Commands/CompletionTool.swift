@@ -4,6 +4,7 @@ import ConclaveArguments
 package enum CompletionTool: ToolCommand {
     package static let specification = CommandSpecification(
         "completion", summary: "print a Tab completion script for bash, zsh or fish", usage: "bash|zsh|fish",
+        examples: "source <(conclave completion bash)",
         details: """
             The script completes commands, actions and options. Add one of these lines to your shell's startup file:
               source <(conclave completion bash)       # ~/.bashrc

@@ -40,6 +40,10 @@ package enum ConfigTool: ToolCommand {
             .init("rollback", "PATH VERSION", arguments: 2...2, help: "publish the value of VERSION again"),
             .init("answers", "PATH", arguments: 1...1, help: "print which subscriber has applied which version"),
         ],
+        examples: """
+            conclave config set /config/limits '{"rate": 100}'
+            conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
+            """,
         details: """
             If values change faster than the watch action can print them, it skips some, but never the newest. The \
             history and rollback actions need versions that were published with --history.
@@ -49,9 +53,6 @@ package enum ConfigTool: ToolCommand {
             value on standard input and its version in CONCLAVE_VERSION. Values of up to about 100 KB are also in \
             CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure \
             and continues with the next value.
-
-              conclave config set /config/limits '{"rate": 100}'
-              conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
             """,
         options: [json, latest, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
         rejectsUnusedOptions: true,

@@ -20,10 +20,9 @@ package enum CounterTool: ToolCommand {
                 help: "set the value to NEW if it is EXPECTED; otherwise print it and exit with status 4"),
             .init("watch", "PATH", arguments: 1...1, help: "print the value, then each newer one"),
         ],
+        examples: "build=$(conclave counter add /counters/builds)",
         details: """
             The counter is compatible with SharedCounter and Curator's DistributedAtomicLong.
-
-              build=$(conclave counter add /counters/builds)
             """,
         options: [timeout, count] + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [

@@ -37,9 +37,13 @@ package enum DataTool: ToolCommand {
                 help: "continue with this copy although it may lack acknowledged writes"),
             .init("cancel", "SERVER", arguments: 1...1, help: "withdraw the decisions that have not taken effect yet"),
         ],
+        examples: """
+            conclave data show /var/lib/conclave
+            conclave data recover /var/lib/conclave --ids none
+            """,
         details: """
-            For example, after two of three servers have lost their volumes, stop the third and run \
-            'conclave data recover /var/lib/conclave' there. Then start all three with their usual configuration.
+            After two of three servers have lost their volumes, stop the third and run the recover action there. Then \
+            start all three with their usual configuration.
 
             SERVER is the server's data directory or its configuration file. Stop the server, make the decision, and \
             start the server: a decision takes effect once, at the next start that succeeds, and only for the history \

@@ -5,6 +5,7 @@ import ConclaveCore
 package enum DemoTool: ToolCommand {
     package static let specification = CommandSpecification(
         "demo", summary: "watch three servers and several clients work together", usage: "",
+        examples: "conclave demo",
         details: """
             Starts three servers on free ports, with their data in a temporary directory, and several clients. Then \
             demonstrates and checks locking, fencing, leader election, server failover under load, configuration \

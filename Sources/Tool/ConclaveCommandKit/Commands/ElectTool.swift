@@ -11,25 +11,23 @@ package enum ElectTool: ToolCommand {
     package static let specification = CommandSpecification(
         "elect", summary: "leader election: run a command while this process is the leader",
         usage: "PATH [OPTIONS] -- COMMAND …",
+        examples: "conclave elect /leaders/billing --repeat -- ./billing --node 7",
         details: """
             Waits until this process is elected at PATH, runs COMMAND, and exits with its status. If leadership is \
             lost, COMMAND gets SIGTERM, followed by SIGKILL after the grace period, and this process exits. With \
             --repeat it rejoins the election instead, even after an outage of any length.
 
-            \(LockTool.jobs)
-
-            \(LockTool.cutOff)
+            \(LockTool.supervision)
 
             COMMAND receives PATH in CONCLAVE_LOCK_PATH and the term number in CONCLAVE_FENCING_TOKEN. The term number \
             increases with each new leader. The election is compatible with MasterElection and Curator's LeaderLatch.
-
-              conclave elect /masters/billing --repeat -- ./billing --node 7
             """,
         form: .runsCommand,
         options: [
             LockTool.timeout, LockTool.try_, repeats, LockTool.identity, LockTool.grace, LockTool.busyStatus,
             LockTool.quiet,
-        ] + ConnectionOptions.all, arguments: 1...1, statuses: ConnectionOptions.statuses + LockTool.statuses)
+        ] + ConnectionOptions.all, arguments: 1...1,
+        statuses: ConnectionOptions.statuses + LockTool.statuses.filter { $0.status != ExitCode.revoked })
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let limit = try LockTool.waitLimit(arguments)

@@ -11,6 +11,7 @@ package enum IDTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "id", summary: "generate unique ids", usage: "PATH [COUNT] [OPTIONS]",
+        examples: "conclave id /ids/orders 10",
         details: "Prints COUNT ids (default: 1) in increasing order, one per line.",
         options: [block] + ConnectionOptions.all, arguments: 1...2, statuses: ConnectionOptions.statuses)
 

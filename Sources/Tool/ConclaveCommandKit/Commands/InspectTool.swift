@@ -2,6 +2,7 @@ import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import RecipeLayouts
 import Recipes
 
 /// `conclave inspect`: identifies the recipe at a path, and shows its holders and waiters.
@@ -13,6 +14,7 @@ package enum InspectTool: ToolCommand {
     package static let specification = CommandSpecification(
         "inspect", summary: "show the recipe at a path, with its holders and waiters",
         usage: "PATH [OPTIONS]",
+        examples: "conclave inspect /locks/sweep",
         details: """
             Shows the holders and waiters of locks, semaphores and elections from Conclave, Curator and kazoo. Waiting \
             times are accurate only if this machine's clock agrees with the servers'. Also shows a schedule's next and \
@@ -75,7 +77,11 @@ package enum InspectTool: ToolCommand {
     }
 
     static func name(_ contender: Contender) -> String {
-        contender.identity.isEmpty ? "(no name)" : contender.identity.visible()
+        // A revocation request overwrites the holder's identity.
+        if contender.identity.utf8.elementsEqual(ContenderMarks.revocation) {
+            return "session \(contender.session) (asked to release)"
+        }
+        return contender.identity.isEmpty ? "(no name)" : contender.identity.visible()
     }
 
     private static func json(_ path: String, _ found: Inspection, limit: Int) -> JSON {

@@ -7,6 +7,7 @@ package enum KeysTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "keys", summary: "list the keys of a server's configuration file", usage: "[OPTIONS]",
+        examples: "conclave keys | grep -i session",
         details:
             "Prints every Apache ZooKeeper (zoo.cfg) and Conclave key, with its default and its effect.",
         options: [markdown], arguments: 0...0, statuses: [])

@@ -9,6 +9,7 @@ package enum LimitsTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "limits", summary: "show the limits on sizes, counts and times", usage: "[OPTIONS]",
+        examples: "conclave limits",
         details: "Prints every limit with its default and the setting that changes it.",
         options: [markdown], arguments: 0...0, statuses: [])
 
@@ -23,6 +24,15 @@ package enum LimitsTool: ToolCommand {
 package enum LimitsPage {
     private static let groups = Limits.all + HTTPLimits.all + RecipeLimits.all + ToolLimits.all
 
+    /// These limits only size batches and caches. No call fails when it reaches one, so the manual omits them.
+    private static let tuning = [
+        RecipeLimits.putBatch, RecipeLimits.putBatchBytes, RecipeLimits.sharedBytes, RecipeLimits.longListing,
+        RecipeLimits.producers, RecipeLimits.readAhead, RecipeLimits.readAheadBytes, RecipeLimits.marks,
+        RecipeLimits.knownNodes, RecipeLimits.providedParents, RecipeLimits.deletedRevisions, RecipeLimits.cachedAtOnce,
+        RecipeLimits.checkedMembers, RecipeLimits.readBatch, RecipeLimits.readBatchBytes, RecipeLimits.pendingDeletions,
+        RecipeLimits.clockReadingSeconds, HTTPLimits.filePart,
+    ].map(\.name)
+
     /// The limits as a plain-text table for a terminal.
     static var table: [String] {
         Columns.table(
@@ -35,24 +45,24 @@ package enum LimitsPage {
     package static var markdown: [String] {
         var lines = [
             "# Limits", "", "[Manual](../README.md) › Reference", "",
-            "This page lists each limit, what happens when it is exceeded, and the setting that changes it.", "",
+            "This page lists the limits that you can meet, and what happens beyond each. A name in parentheses is the "
+                + "setting that changes the limit. `conclave limits` also prints the sizes of internal batches and "
+                + "caches, and `conclave limits --markdown` prints this page.", "",
             "## Overview",
             "",
             "A server limits the size of requests, not of replies. Any request that it accepts also fits into the "
                 + "packet to the leader, the transaction, and every server's logs and snapshots. A request that "
                 + "would not fit is rejected without affecting other clients.", "",
-            "`conclave limits` prints the defaults; `conclave limits --markdown` prints this page.", "",
+            "A server also accepts only 60 connections from one address (`maxClientCnxns`), and bounds the "
+                + "[session timeout](../library/Sessions.md#choose-the-session-timeout). Each node has a limited "
+                + "supply of [sequence numbers](Safety.md#sequence-numbers).",
         ]
-        lines += groups.map {
-            "- [\($0.title)](#\($0.title.lowercased().split { !$0.isLetter }.joined(separator: "-")))"
-        }
         for group in groups {
-            lines += [
-                "", "## \(group.title)", "", "| Limit | Default | Setting | Beyond it | Why |", "|---|---|---|---|---|",
-            ]
-            lines += group.limits.map { limit in
-                let setting = limit.setting.map { "`\($0)`" } ?? "–"
-                return "| \(limit.name) | \(amount(limit)) | \(setting) | \(limit.beyond) | \(limit.reason) |"
+            let limits = group.limits.filter { !tuning.contains($0.name) }
+            lines += ["", "## \(group.title)", "", "| Limit | Default | Beyond it | Why |", "|---|---|---|---|"]
+            lines += limits.map { limit in
+                let setting = limit.setting.map { " (`\($0)`)" } ?? ""
+                return "| \(limit.name)\(setting) | \(amount(limit)) | \(limit.beyond) | \(limit.reason) |"
             }
         }
         return lines

@@ -36,6 +36,7 @@ package enum LockTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "lock", summary: "run a command while holding a distributed lock", usage: "PATH [OPTIONS] -- COMMAND …",
+        examples: "conclave lock /locks/sweep -- ./sweep.sh",
         details: """
             Acquires the lock at PATH, runs COMMAND, releases the lock, and exits with the status of COMMAND. The lock \
             is lost if no server responds in time or if its node is deleted. COMMAND then gets SIGTERM, followed by \
@@ -70,7 +71,10 @@ package enum LockTool: ToolCommand {
         ] + ConnectionOptions.all, arguments: 1...1,
         statuses: ConnectionOptions.statuses + statuses)
 
-    /// The help paragraph on child processes, shared by all commands that run a user's command.
+    /// The help of the other commands that hold something while a job runs refers to this command's help.
+    static let supervision = "'conclave lock --help' says which processes belong to COMMAND, and when they are stopped."
+
+    /// The help paragraph on child processes.
     static let jobs = """
         COMMAND counts as running until all processes that it started have exited. They receive the signals sent to \
         this process, and are terminated if this process is killed. Processes that start their own session (setsid, \
@@ -78,7 +82,7 @@ package enum LockTool: ToolCommand {
         """
 
     /// The help paragraph on how a job is stopped when no server responds. See ``JobDeadlines``.
-    static let cutOff = """
+    private static let cutOff = """
         If no server responds, COMMAND is stopped before another client can take over: it gets SIGKILL just before the \
         session can expire, and SIGTERM one grace period earlier. In this case the grace period is at most a fifth of \
         the session timeout, which gives 2s by default. With Apache's servers it is at most a fortieth. To allow more \
@@ -102,6 +106,9 @@ package enum LockTool: ToolCommand {
         let limit = try waitLimit(arguments)
         let grace = try arguments.duration(grace) ?? defaultGrace
         let delay = try arguments.duration(lockDelay) ?? .zero
+        guard delay <= .seconds(RecipeLimits.lockDelay.value) else {
+            throw ToolFailure("--lock-delay must be at most 1h")
+        }
         let least = try arguments.duration(atLeast) ?? .zero
         let path = try arguments.path(at: 0, allowsRoot: true)
         return try await reportingBusy(arguments) {

@@ -13,6 +13,7 @@ package enum LogTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "log", summary: "print a transaction log and check it for corruption", usage: "[OPTIONS] FILE",
+        examples: "conclave log data/version-2/log.100000001",
         details: """
             Prints the zxid, time, session, cxid and change of each transaction. FILE is a Conclave or Apache \
             ZooKeeper transaction log (version-2/log.…), and is not modified.

@@ -33,15 +33,16 @@ package enum MembersTool: ToolCommand {
                 help: "print whether each member is alive, suspect or dead, then each change of state"),
             .init("join", "PATH NAME", arguments: 2...2, help: "make NAME a member until this process exits"),
         ],
+        examples: """
+            conclave members join /groups/workers host-7 --payload 10.0.0.7:9000 --beat 1s &
+            conclave members health /groups/workers --suspect-after 3s
+            """,
         details: """
             The health action judges members by their heartbeats if you give --suspect-after or --dead-after. Without \
             them a member is dead when its session has ended. The watch, health and join actions resume after an \
             outage.
 
             Groups of Curator (GroupMember) and kazoo (Party) work too.
-
-              conclave members join /groups/workers host-7 --payload 10.0.0.7:9000 --beat 1s &
-              conclave members health /groups/workers --suspect-after 3s
             """,
         options: [json, count, payload, party, beat, timeout, suspect, dead] + ConnectionOptions.all,
         rejectsUnusedOptions: true,

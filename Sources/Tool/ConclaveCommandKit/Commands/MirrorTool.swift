@@ -39,6 +39,7 @@ package enum MirrorTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "mirror", summary: "replicate subtrees of another ensemble, asynchronously", usage: "INTO [PATH…] [OPTIONS]",
+        examples: "conclave mirror /mirrors/east /config --from east:2181 --server west:2181",
         details: """
             Copies each PATH from the source ensemble (--from) to INTO/copy/PATH in the target ensemble (--server). \
             The mirror then keeps the copy up to date, and resumes after an outage. INTO must be a new path or an \

@@ -11,18 +11,16 @@ package enum OnceTool: ToolCommand {
     package static let specification = CommandSpecification(
         "once", summary: "run a command, such as a migration, once in the cluster",
         usage: "PATH [OPTIONS] -- COMMAND …",
+        examples: "conclave once /migrations/v42 -- ./migrate.sh && exec ./serve",
         details: """
             Run the same command line on several hosts. One runs COMMAND while the others wait. Its success is \
             recorded in the node PATH/done, and all hosts then exit with status 0. Later calls succeed immediately.
-              conclave once /migrations/v42 -- ./migrate.sh && exec ./serve
 
             If COMMAND fails, is interrupted through this process or loses its lock, nothing is recorded: this call \
             fails, and the next waiter tries. COMMAND must therefore be safe to repeat. To run it again after a \
             success, delete PATH/done.
 
-            \(LockTool.jobs)
-
-            \(LockTool.cutOff)
+            \(LockTool.supervision)
 
             COMMAND receives CONCLAVE_FENCING_TOKEN in its environment, a number that increases with each attempt.
             """,

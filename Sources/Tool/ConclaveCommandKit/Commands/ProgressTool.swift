@@ -18,13 +18,12 @@ package enum ProgressTool: ToolCommand {
             .init("report", "PATH WORKER", arguments: 2...2, help: "publish WORKER's progress from standard input"),
             .init("clear", "PATH", arguments: 1...1, help: "remove workers that have finished or failed"),
         ],
+        examples: "./import | conclave progress report /progress/import host-7 --total 10000",
         details: """
             The report action reads lines such as "40 half way", which give the units done and a status text. A line \
             without a number replaces only the text. The worker is marked as finished at the end of the input, or as \
             failed if this process is interrupted first. During an outage, this process keeps reading so that the \
             worker is not blocked.
-
-              ./import | conclave progress report /progress/import host-7 --total 10000
             """,
         options: [json, count, total] + ConnectionOptions.all, rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses)

@@ -58,6 +58,10 @@ package enum QueueTool: ToolCommand {
                 "retry", "PATH", arguments: 1...1,
                 help: "put the items of PATH-dead back into the queue, and print how many there were"),
         ],
+        examples: """
+            conclave queue put /queues/mail --lines < addresses
+            conclave queue consume /queues/mail -- sh -c 'send-mail "$CONCLAVE_ITEM"'
+            """,
         details: """
             COMMAND receives the item on standard input. Items of up to about 100 KB are also in CONCLAVE_ITEM_BASE64, \
             and in CONCLAVE_ITEM if they are text. CONCLAVE_DELIVERY holds the item's delivery count, and \
@@ -67,10 +71,7 @@ package enum QueueTool: ToolCommand {
             redelivered to any consumer. Retries after failures are delayed by 1, 4, 16 and 64 seconds. An item that \
             fails too often moves to the dead-letter queue PATH-dead.
 
-            \(LockTool.cutOff)
-
-              conclave queue put /queues/mail --lines < addresses
-              conclave queue consume /queues/mail -- sh -c 'send-mail "$CONCLAVE_ITEM"'
+            \(LockTool.supervision)
 
             The queues are compatible with DistributedQueue, PriorityQueue and DelayQueue. Priority and delay queues \
             are also compatible with Curator.

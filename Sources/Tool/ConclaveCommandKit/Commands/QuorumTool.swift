@@ -24,6 +24,7 @@ package enum QuorumTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "quorum", summary: "run an ensemble of server processes on this machine", usage: "[OPTIONS]",
+        examples: "conclave quorum --restart",
         details: """
             Starts several server processes on 127.0.0.1. When all are ready, prints "serving clients on \
             HOST:PORT,HOST:PORT,…" with the addresses for clients. Ctrl-C or SIGTERM stops the servers in order, and a \
@@ -35,9 +36,7 @@ package enum QuorumTool: ToolCommand {
             The client port of server N is the base port plus N - 1. Each server needs two more ports, \
             \(QuorumPlan.quorumOffset) and \(QuorumPlan.electionOffset) above its client port.
 
-            To see a server die and come back, take a process id from the output:
-              conclave quorum --restart
-              kill -9 PROCESS
+            To see a server die and come back, pass --restart and kill one of the processes that the output lists.
             """,
         options: [servers, observers, basePort, adminPort, dataDirectory, tls, restart, verbose],
         statuses: [(ExitCode.failed, "a port is in use, a server cannot start, or all servers have died")])

@@ -28,6 +28,9 @@ package enum RestoreTool: ToolCommand {
     package static let specification = CommandSpecification(
         "restore", summary: "restore a server or an ensemble to a point in time",
         usage: "BACKUP DIRECTORY [OPTIONS]",
+        examples: """
+            conclave restore /backup/conclave restored --servers 3 --ids none --to "10m ago"
+            """,
         details: """
             Writes the data directory of one server, or with --servers one for each member of an ensemble. It never overwrites \
             data. 'conclave backup --list' shows the available restore points.

@@ -7,6 +7,7 @@ import Recipes
 package enum RevokeTool: ToolCommand {
     package static let specification = CommandSpecification(
         "revoke", summary: "ask the holders of a lock or lease to release it", usage: "PATH [OPTIONS]",
+        examples: "conclave revoke /locks/sweep",
         details: """
             Sends a revocation request to every holder at PATH, as Curator's Revoker does, and prints their names. \
             Holders must opt in: 'conclave lock --revocable' stops its command, a Swift program awaits \
@@ -37,6 +38,11 @@ package enum RevokeTool: ToolCommand {
         for holder in asked {
             let name = holder.identity.isEmpty ? "session \(holder.session)" : holder.identity
             context.console.line("asked \(DataText.text(Array(name.utf8), forTerminal: true))")
+        }
+        // Only a person gets this note, because cron would mail it after every successful run.
+        if context.console.isTerminal {
+            context.console.errorLine(
+                "A holder that was started without --revocable keeps \(path); stop its process instead.")
         }
         return ExitCode.success
     }

@@ -38,6 +38,11 @@ package enum ScheduleTool: ToolCommand {
     package static let specification = CommandSpecification(
         "schedule", summary: "run a command on a cron schedule, once in the cluster",
         usage: "TIMES PATH [OPTIONS] -- COMMAND …",
+        examples: """
+            conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin --time-limit 2h -- ./nightly.sh
+            conclave schedule '@every 90s' /jobs/poll -- ./poll.sh
+            conclave schedule status /jobs/nightly || ./alert.sh
+            """,
         details: """
             Run the same command line on several hosts. One is the active scheduler and runs COMMAND at each due time, \
             and another takes over if it dies. Schedulers survive failed runs and outages, and stop on a signal.
@@ -46,13 +51,8 @@ package enum ScheduleTool: ToolCommand {
             fields, the first field gives the seconds. CRON_TZ=ZONE may precede the expression. TIMES may also be a \
             short form such as @daily, or an interval. Intervals count from 1970, so '@every 7d' means Thursdays at \
             0:00 UTC.
-              conclave schedule '0 3 * * *' /jobs/nightly --zone Europe/Berlin --time-limit 2h -- ./nightly.sh
-              conclave schedule '@every 90s' /jobs/poll -- ./poll.sh
-              conclave schedule status /jobs/nightly || ./alert.sh
 
-            \(LockTool.jobs)
-
-            \(LockTool.cutOff)
+            \(LockTool.supervision)
 
             COMMAND is stopped if this scheduler is no longer the active one. It receives these environment variables:
               CONCLAVE_FENCING_TOKEN  a number that increases with each run

@@ -19,21 +19,20 @@ package enum SemaphoreTool: ToolCommand {
     package static let specification = CommandSpecification(
         "semaphore", summary: "run a command while holding a semaphore lease",
         usage: "PATH --limit NUMBER [OPTIONS] -- COMMAND …",
+        examples: """
+            conclave semaphore /imports --limit 4 -- ./import.sh file-17
+            conclave semaphore /imports --limit-node /imports-limit --limit 6 --set-limit -- true
+            """,
         details: """
             Acquires a lease of the semaphore at PATH, runs COMMAND, releases the lease, and exits with the status of \
             COMMAND. If the lease is lost, COMMAND gets SIGTERM, followed by SIGKILL after the grace period. COMMAND \
             receives a fencing token in CONCLAVE_FENCING_TOKEN and PATH in CONCLAVE_LOCK_PATH.
 
-            \(LockTool.jobs)
-
-            \(LockTool.cutOff)
+            \(LockTool.supervision)
 
             The semaphore is compatible with DistributedSemaphore and Curator's InterProcessSemaphoreV2, and the limit \
             node is compatible with Curator's SharedCount. The first example allows four concurrent imports in the \
-            cluster, and the second changes a shared limit:
-
-              conclave semaphore /imports --limit 4 -- ./import.sh file-17
-              conclave semaphore /imports --limit-node /imports-limit --limit 6 --set-limit -- true
+            cluster, and the second changes a shared limit.
             """,
         form: .runsCommand,
         options: [

@@ -25,6 +25,10 @@ package enum ServerTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "server", summary: "run a server in the foreground", usage: "[CONFIG | --data-dir DIRECTORY] [OPTIONS]",
+        examples: """
+            conclave server --data-dir data
+            conclave server /etc/conclave/zoo.cfg
+            """,
         details: """
             CONFIG is a configuration file with the keys of Apache ZooKeeper's zoo.cfg. The server reports every key that has \
             no effect. The data directory may come from Apache ZooKeeper 3.8, and Apache's server can use it again later.
@@ -117,6 +121,11 @@ package enum ServerTool: ToolCommand {
         }
         guard !source.isEmpty else {
             throw UsageError("give a configuration file or --data-dir, or set CONCLAVE_CFG_DATA_DIR")
+        }
+        var disk = FileDisk()
+        // Only a directory has the entry ".". Any error of this test appears again when the file is loaded.
+        if let path = arguments.positional.first, !path.isEmpty, (try? disk.exists(path + "/.")) == true {
+            throw ToolFailure("\(path) is a directory, not a configuration file; did you mean --data-dir \(path)?")
         }
         var loaded = try source.load(warnings: &warnings)
         output.server = loaded.configuration.ensemble?.myID

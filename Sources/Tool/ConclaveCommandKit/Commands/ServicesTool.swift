@@ -30,14 +30,15 @@ package enum ServicesTool: ToolCommand {
             .init("watch", "SERVICE", arguments: 1...1, help: "print the instances, and again after each change"),
             .init("pick", "SERVICE", arguments: 1...1, help: "print the address of any enabled instance"),
         ],
+        examples: """
+            conclave services register orders 10.0.0.7:8080 --meta zone=b &
+            curl "http://$(conclave services pick orders)/health"
+            """,
         details: """
             If the register action loses its session, it registers again with a new one. Put an IPv6 address with a \
             port in brackets: [2001:db8::1]:8080.
 
             The registry is compatible with Curator's ServiceDiscovery.
-
-              conclave services register orders 10.0.0.7:8080 --meta zone=b &
-              curl "http://$(conclave services pick orders)/health"
             """,
         options: [base, id, meta, json, count, timeout] + ConnectionOptions.all,
         statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "pick: there is no enabled instance")])

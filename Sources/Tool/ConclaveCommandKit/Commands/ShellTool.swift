@@ -15,15 +15,17 @@ package enum ShellTool: ToolCommand {
     package static let specification = CommandSpecification(
         "shell", summary: "read and change nodes, with the commands of zkCli.sh",
         usage: "[OPTIONS] [COMMAND [ARGUMENTS]]",
+        examples: """
+            conclave shell ls -R /
+            conclave shell --server db1:2181,db2:2181/shop get -s /config/limits
+            """,
         details: """
             Without COMMAND, the shell is interactive: Tab completes commands and paths, the arrow keys recall earlier \
             lines, and watch events appear above the prompt. The history is saved, without credentials, in \
             ~/.conclave_history. If standard input is not a terminal, the shell runs each line as a command and exits \
             with the status of the last. Empty lines and lines that begin with # are ignored.
 
-            With COMMAND, the shell runs that command and exits:
-              conclave shell ls -R /
-              conclave shell --server db1:2181,db2:2181/shop get -s /config/limits
+            With COMMAND, the shell runs that command and exits.
 
             As in zkCli.sh, a node that is created without an ACL is open to all clients, even if you authenticate \
             with a digest. To protect it, give an ACL or set --default-acl.

@@ -12,6 +12,7 @@ package enum SnapshotTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "snapshot", summary: "summarise a snapshot and check it for corruption", usage: "[OPTIONS] FILE",
+        examples: "conclave snapshot data/version-2/snapshot.100000a3f",
         details: """
             Verifies the checksums, and prints the numbers of nodes, sessions and ACLs, the largest subtrees and the \
             digest. FILE is a Conclave or Apache ZooKeeper snapshot (version-2/snapshot.…, optionally .gz or .snappy), \

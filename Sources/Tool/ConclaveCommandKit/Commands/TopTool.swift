@@ -19,6 +19,7 @@ package enum TopTool: ToolCommand {
 
     package static let specification = CommandSpecification(
         "top", summary: "monitor the servers' roles, replication lag and load", usage: "[OPTIONS]",
+        examples: "conclave top --server zk1:2181,zk2:2181,zk3:2181",
         details: """
             Polls each Conclave or Apache ZooKeeper server in --server with the four-letter words srvr and mntr, which \
             need neither a session nor a quorum. Press Ctrl-C to exit.

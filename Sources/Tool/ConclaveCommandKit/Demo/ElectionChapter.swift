@@ -10,12 +10,12 @@ struct ElectionChapter: Sendable {
         let time: ContinuousClock.Instant
     }
 
-    private static let path = "/demo/masters/billing"
+    private static let path = "/demo/leaders/billing"
     private static let workPath = "/demo/bills"
     private static let names = ["ada", "ben", "cleo"]
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(3, "A master", "one client works and two stand by; the master's session is killed twice")
+        story.chapter(3, "Leader election", "one client leads and two stand by; the leader's session is ended twice")
         let onlooker = try await world.connect()
         try await onlooker.ensurePath(workPath)
         let (elections, send) = AsyncStream.makeStream(of: Elected.self)
@@ -33,11 +33,11 @@ struct ElectionChapter: Sendable {
             for round in 0..<names.count {
                 guard let elected = await iterator.next() else { throw CancellationError() }
                 if let killed { takeovers.append(elected.time - killed) }
-                let after = takeovers.last.map { ", \(DurationText.format($0)) after the kill" } ?? ""
-                story.tell(elected.name, "is the master of term \(elected.token)\(after)")
+                let after = takeovers.last.map { ", \(DurationText.format($0)) later" } ?? ""
+                story.tell(elected.name, "leads in term \(elected.token)\(after)")
                 try await Task.sleep(for: .milliseconds(500))
                 guard round < names.count - 1, let client = candidates[elected.name] else { break }
-                story.tell("servers", "\(elected.name)'s session is killed")
+                story.tell("servers", "end \(elected.name)'s session at once; after a crash it would last 10 s more")
                 killed = .now
                 try await world.killSession(of: client)
             }
@@ -45,7 +45,7 @@ struct ElectionChapter: Sendable {
             // Candidates end by cancellation or by the loss of their session.
             while await group.nextResult() != nil {}
             story.check(
-                "a new master each time, after \(takeovers.map(DurationText.format).joined(separator: " and "))",
+                "a new leader each time, after \(takeovers.map(DurationText.format).joined(separator: " and "))",
                 takeovers.count == names.count - 1 && takeovers.allSatisfy { $0 < .seconds(2) })
         }
         try await check(onlooker, story)
@@ -84,7 +84,7 @@ struct ElectionChapter: Sendable {
         }
         let isOrdered = zip(terms, terms.dropFirst()).allSatisfy { $0 <= $1 }
         story.check(
-            "\(terms.count) bills in \(Set(terms).count) terms, and no master wrote after its successor",
+            "\(terms.count) bills in \(Set(terms).count) terms, and no leader wrote after its successor",
             isOrdered && Set(terms).count == names.count)
     }
 }

@@ -44,7 +44,7 @@ struct FailoverChapter: Sendable {
     private static let lockPath = "/demo/locks/pulse"
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(4, "The leader is killed", "while one client writes continuously and another holds a lock")
+        story.chapter(4, "The leading server dies", "while one client writes continuously and another holds a lock")
         let (writer, holder, waiter) = (
             try await world.connect(), try await world.connect(), try await world.connect()
         )
@@ -121,7 +121,8 @@ struct FailoverChapter: Sendable {
         let version = try await client.data(at: path).stat.version
         let possible = writes.count...writes.count + unknown
         story.check(
-            "\(version) writes were applied: \(writes.count) acknowledged, \(unknown) of unknown outcome; none was lost",
+            "all \(writes.count) acknowledged writes were applied, and \(Int(version) - writes.count) of the "
+                + "\(unknown) that got no answer",
             possible.contains(Int(version)))
         story.check(
             "the writes have increasing zxids and versions",

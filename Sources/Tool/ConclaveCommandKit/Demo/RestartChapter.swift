@@ -6,7 +6,7 @@ import Recipes
 /// All servers are killed at once and started again on their data.
 struct RestartChapter: Sendable {
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
-        story.chapter(9, "A power failure", "all three servers are killed at once and recover from their logs")
+        story.chapter(9, "All servers crash", "all three servers are killed at once and recover from their logs")
         await world.closeClients()
         await world.quorum.killAll()
         let begin = ContinuousClock.now

@@ -45,6 +45,9 @@ package enum ConnectionOptions {
     package static func options(
         _ arguments: Arguments, _ context: ToolContext
     ) throws(UsageError) -> ZooKeeperClient.Options {
+        guard !servers(arguments, context).contains("://") else {
+            throw UsageError("name the servers as HOST:PORT, not as a URL; the client port is 2181 by default")
+        }
         var options = ZooKeeperClient.Options()
         options.pingsOften = true
         options.sessionTimeout = try arguments.duration(sessionTimeout) ?? .seconds(10)
@@ -67,6 +70,18 @@ package enum ConnectionOptions {
             options.defaultACL = try ACLText.parse(argument: list)
         }
         return options
+    }
+
+    /// Explains a refusal of credentials whose scheme is not a standard one, as in `--auth USER:PASSWORD`. Such
+    /// credentials are sent all the same, because Apache's servers can have custom schemes.
+    static func refusedScheme(_ error: any Error, _ arguments: Arguments, _ context: ToolContext) -> ToolFailure? {
+        guard (error as? ZooKeeperError)?.code == .authenticationFailed else { return nil }
+        let credentials = arguments.texts(auth) + (context.environment["CONCLAVE_AUTH"].map { [$0] } ?? [])
+        let schemes = ["digest:", "sasl:", "kerberos:", "ip:", "x509:"]
+        guard credentials.contains(where: { text in !schemes.contains { text.hasPrefix($0) } }) else { return nil }
+        return ToolFailure(
+            "the server refused the credentials; write them as digest:USER:PASSWORD, sasl:USER:PASSWORD or "
+                + "kerberos:SERVICE[:KEYTAB]")
     }
 
     static func notices(_ arguments: Arguments, _ context: ToolContext) -> ClientNotices {

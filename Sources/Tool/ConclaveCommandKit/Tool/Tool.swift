@@ -64,8 +64,10 @@ package struct Tool: Sendable {
     private func run(_ command: any ToolCommand.Type, _ words: [String]) async -> Int32 {
         let name = command.specification.name
         command.prepare(words, context)
+        var parsed: Arguments?
         do {
             let arguments = try Self.parser(for: command.specification).parse(words)
+            parsed = arguments
             if arguments.has(.help) {
                 context.console.write(text(command.specification))
                 return ExitCode.success
@@ -86,7 +88,7 @@ package struct Tool: Sendable {
             return ExitCode.usage
         } catch {
             if let status = interruptedStatus { return status }
-            let failure = Self.failure(error)
+            let failure = parsed.flatMap { ConnectionOptions.refusedScheme(error, $0, context) } ?? Self.failure(error)
             // If standard output has failed, this error is only a consequence, so report just the output failure.
             if context.console.failure.value == nil { complain(name, failure.message) }
             return failure.status
@@ -101,7 +103,7 @@ package struct Tool: Sendable {
         switch error {
         case let failure as ToolFailure: return failure
         case let error as ZooKeeperError:
-            var message = error.message
+            var message = error.code == .unreachable ? advising(error.message) : error.message
             if let path = error.path, !message.contains(path) { message += ": " + path }
             if let cause = error.underlying, error.code != .deadlineExceeded { message += " (\(cause))" }
             switch error.code {
@@ -113,6 +115,14 @@ package struct Tool: Sendable {
             }
         default: return ToolFailure("\(error)")
         }
+    }
+
+    /// Shortens the client's report of a refused connection, which names the server twice, and adds the next step.
+    private static func advising(_ message: String) -> String {
+        guard message.hasSuffix("Connection refused"), let reason = message.firstRange(of: "could not establish") else {
+            return message
+        }
+        return "\(message[reason.lowerBound...]); start a server there, or name another address"
     }
 
     private func complain(_ name: String?, _ message: String) {

@@ -55,6 +55,19 @@ import Testing
         }
     }
 
+    @Test("A lock's card shows its holder's token, and shows no holder during a lock delay")
+    func tokenAndLockDelay() async throws {
+        try await run { admin, client in
+            let grant = try await DistributedLock(client, at: "/l", lockDelay: .seconds(600)).acquire()
+            try await waitFor(#""text" : "\#(grant.token)""#, at: "/l", admin)
+            try await client.create("/l/lock-", [], mode: .ephemeralSequential)
+            try await client.delete(grant.path)
+            try await waitFor("0 holding, 1 waiting", at: "/l", admin)
+            #expect(try !admin.ask("/console/recipes?path=/l").text.contains(#""text" : "holds""#))
+            await grant.release()
+        }
+    }
+
     @Test("An edit and a rollback extend the history, are audited, and write nothing if a part is refused")
     func publishing() async throws {
         try await run { admin, client in

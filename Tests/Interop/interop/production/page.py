@@ -135,7 +135,8 @@ def expect_emptied_servers_wait(servers: list[Server], home: Path) -> None:
         (server.data / "myid").write_text(f"{server.id}\n")
         server.start()
     # A server asks for an operator only after it has had ample time for an election.
-    wait_for_log(emptied, "Recovery.md")
+    wait_until(lambda: all(server.has_logged("Recovery.md") or server.has_logged(SERVING) for server in emptied),
+               "the emptied servers ask for an operator", PATIENCE, 0.1)
     expect(not any(server.has_logged(SERVING) for server in emptied), "an emptied server serves")
     survivor.run("conclave data recover /var/lib/conclave --ids none")
     survivor.start()

@@ -18,6 +18,7 @@ import org.apache.curator.framework.recipes.cache.NodeCache;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
 import org.apache.curator.framework.recipes.queue.DistributedQueue;
 import org.apache.curator.framework.recipes.queue.QueueBuilder;
 import org.apache.curator.framework.recipes.queue.QueueConsumer;
@@ -70,6 +71,10 @@ public final class CuratorLoad {
         else if (name.equals("lock-per-key")) lockPerKey(name);
         else if (name.startsWith("tasks-")) tasks(name, Integer.parseInt(name.substring(6)));
         else if (name.startsWith("handoff-")) handoff(name, Integer.parseInt(name.substring(8)));
+        else if (name.equals("rw-free")) readWrite(name, clients(1), false);
+        else if (name.startsWith("rw-readers-")) readWrite(name, clients(Integer.parseInt(name.substring(11))), false);
+        else if (name.equals("rw-tasks-1000")) readWrite(name, Collections.nCopies(1_000, client()), false);
+        else if (name.equals("rw-mixed-32")) readWrite(name, clients(32), true);
         else if (name.equals("election")) election(name);
         else if (name.startsWith("barrier-")) barrier(name, Integer.parseInt(name.substring(8)));
         else if (name.equals("queue-put")) queuePut(name, 1);
@@ -222,6 +227,22 @@ public final class CuratorLoad {
         for (CuratorFramework client : clients) {
             InterProcessMutex lock = new InterProcessMutex(client, folder + "/lock");
             steps.add(() -> {
+                lock.acquire();
+                lock.release();
+            });
+        }
+        tell(name, rate(steps), "/s");
+    }
+
+    /** Each thread has a lock of its own. With writers, a thread takes the write lock in every tenth turn. */
+    private static void readWrite(String name, List<CuratorFramework> clients, boolean hasWriters) throws Exception {
+        List<Step> steps = new ArrayList<>();
+        for (CuratorFramework client : clients) {
+            InterProcessReadWriteLock locks = new InterProcessReadWriteLock(client, folder + "/rw");
+            AtomicLong turns = new AtomicLong(steps.size());
+            steps.add(() -> {
+                boolean isWriter = hasWriters && turns.getAndIncrement() % 10 == 0;
+                InterProcessMutex lock = isWriter ? locks.writeLock() : locks.readLock();
                 lock.acquire();
                 lock.release();
             });

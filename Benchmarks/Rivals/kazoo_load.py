@@ -5,15 +5,17 @@
 All sessions live in one process, as in the other tools, each contender in a thread.
 """
 
+import itertools
 import logging
 import sys
 import threading
 import time
+from collections.abc import Callable
 
 from kazoo.client import KazooClient
 from kazoo.recipe.barrier import DoubleBarrier
 from kazoo.recipe.election import Election
-from kazoo.recipe.lock import Lock
+from kazoo.recipe.lock import Lock, ReadLock, WriteLock
 from kazoo.recipe.queue import Queue
 
 logging.disable(logging.CRITICAL)
@@ -67,8 +69,28 @@ def main():
             return run
         tell(rate([step(Lock(client, FOLDER + "/lock")) for client in clients(count)]), "/s")
 
+    def read_write(members: list[KazooClient], has_writers: bool = False) -> None:
+        """Each thread has locks of its own. With writers, a thread takes the write lock in every tenth turn."""
+        def step(client: KazooClient, first_turn: int) -> Callable[[], None]:
+            reading, writing = ReadLock(client, FOLDER + "/rw"), WriteLock(client, FOLDER + "/rw")
+            turns = itertools.count(first_turn)
+
+            def run() -> None:
+                with writing if has_writers and next(turns) % 10 == 0 else reading:
+                    pass
+            return run
+        tell(rate([step(client, index) for index, client in enumerate(members)]), "/s")
+
     if name == "lock":
         handoff(1)
+    elif name == "rw-free":
+        read_write(clients(1))
+    elif name.startswith("rw-readers-"):
+        read_write(clients(int(name[11:])))
+    elif name == "rw-tasks-1000":
+        read_write(clients(1) * 1_000)
+    elif name == "rw-mixed-32":
+        read_write(clients(32), has_writers=True)
     elif name.startswith("handoff-"):
         handoff(int(name[8:]))
     elif name == "election":

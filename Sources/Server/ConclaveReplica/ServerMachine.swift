@@ -128,7 +128,8 @@ package struct ServerMachine: Sendable {
     var nextDeadline: Instant {
         guard !connections.budget.needsTurn else { return now }
         let deadline = min(handshake.expectsLeaderUntil ?? .distantFuture, sessions.nextDeadline)
-        return min(min(deadline, connections.nextDeadline), role.isPreparing ? pipeline.nextCleanUp : .distantFuture)
+        let sweep = role.isPreparing ? max(now, pipeline.nextSweep) : .distantFuture
+        return min(min(deadline, connections.nextDeadline), sweep)
     }
 
     /// Begins a turn of the event loop, serves the connections that have waited longest, and runs the timeouts.
@@ -144,7 +145,7 @@ package struct ServerMachine: Sendable {
         }
         for ping in connections.takeLatePings() { read(ping, ByteReader([])) }
         sessions.expireGlobal(&connections, &pipeline)
-        if role.isPreparing { pipeline.deleteExpiredNodes(authenticator.options, now: now) }
+        if role.isPreparing { pipeline.deleteExpiredNodes(now: now) }
         if handshake.endsWaiting(now: now) { resumePaused() }
         sessions.expireLocal(&connections)
         connections.closeSilent()
@@ -261,10 +262,13 @@ package struct ServerMachine: Sendable {
         return sessions.renew(session, purpose: purpose, now: now, pipeline)
     }
 
-    /// Keeps alive the sessions that a learner reports as active.
+    /// Keeps alive the sessions that a learner reports as active. A follower passes an observer's report on at once,
+    /// because the observer has already delayed it.
     mutating func touched(_ touches: [SessionTouch], at moment: Moment) {
         advance(to: moment)
-        for heard in touches { touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds) }
+        for heard in touches where !sessions.touch(heard.session, now: now) {
+            forwarder.touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds, reportingBy: now)
+        }
     }
 
     // MARK: Learning
@@ -383,7 +387,9 @@ package struct ServerMachine: Sendable {
     }
 
     private mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32) {
-        if !sessions.touch(session, now: now) { forwarder.touch(session, timeoutMilliseconds: timeoutMilliseconds) }
+        guard !sessions.touch(session, now: now) else { return }
+        let deadline = now.advanced(byMilliseconds: options.touchReportMilliseconds)
+        forwarder.touch(session, timeoutMilliseconds: timeoutMilliseconds, reportingBy: deadline)
     }
 
     private mutating func dispatch(_ request: Request, _ body: ByteReader) {

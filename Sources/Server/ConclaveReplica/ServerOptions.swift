@@ -4,7 +4,11 @@ import ConclaveTree
 
 /// The settings for serving clients. The defaults are the ones that the server ships with.
 package struct ServerOptions: Sendable {
-    /// The length of a tick; sessions expire on tick boundaries.
+    /// The longest time by which a session outlasts its timeout, apart from delays of the network and the processor.
+    /// It is the sum of ``expiryBucketMilliseconds`` and ``touchReportMilliseconds``.
+    package static let expiryLatenessMilliseconds: Int64 = 100
+
+    /// The length of a tick, from which the default limits for session timeouts derive.
     package var tickMilliseconds = EnsembleOptions.defaultTickMilliseconds
     /// The shortest session timeout that a client can get; `nil` means two ticks.
     package var minimumSessionTimeoutMilliseconds: Int64?
@@ -48,7 +52,8 @@ package struct ServerOptions: Sendable {
     /// How long a connection may stay without a session.
     package var sessionlessTimeoutMilliseconds: Int64 = 10_000
     package var containerCheckMilliseconds: Int64 = 60_000
-    package var containerDeletesPerMinute = 10_000
+    /// The limit on deletions of container and TTL nodes. No server reaches the default, so it limits nothing.
+    package var containerDeletesPerMinute = Int(Int32.max)
     package var containerNeverUsedMilliseconds: Int64 = 0
     /// A secret seed for the tree's hash function, so that clients cannot provoke collisions.
     package var hashSeed: UInt64 = 0
@@ -71,6 +76,13 @@ package struct ServerOptions: Sendable {
         let standard = digestAuthentication ? Scheme.standard : Scheme.standard.filter { $0 != .digest }
         return access.schemes.isEmpty ? standard : standard + access.schemes
     }
+
+    /// The width of the buckets in which sessions expire. A touch may be skipped only if it would leave its session in
+    /// the same bucket, so ``SessionExpiry`` and ``ConnectionTable/isTouchDue(_:isLearning:)`` both use this value.
+    var expiryBucketMilliseconds: Int64 { max(1, min(tickMilliseconds, Self.expiryLatenessMilliseconds / 5)) }
+
+    /// How long a learner may wait for a PING before it reports a session's activity to its leader unasked.
+    var touchReportMilliseconds: Int64 { Self.expiryLatenessMilliseconds - expiryBucketMilliseconds }
 
     var sessionTimeoutRange: ClosedRange<Int64> {
         let lower = max(1, minimumSessionTimeoutMilliseconds ?? 2 * tickMilliseconds)

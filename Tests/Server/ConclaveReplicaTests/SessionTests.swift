@@ -81,7 +81,7 @@ struct SessionTests {
         #expect(server.closed[id] != nil)
     }
 
-    @Test("A silent session expires between its time-out and a tick later, and its ephemerals go")
+    @Test("A silent session expires once its timeout has passed, and its ephemerals go")
     func expiry() throws {
         var server = MachineHarness()
         let (client, session) = try server.connect(timeout: 6000)
@@ -95,7 +95,7 @@ struct SessionTests {
             server.send(.ping, on: watcher, xid: ReservedXid.ping)
             _ = try server.next(watcher)
         }
-        #expect((6000...9500).contains(elapsed))
+        #expect(elapsed == 6500)
         #expect(server.unsynced.first?.change == .closeSession(paths: ["/e"]))
         server.sync()
         #expect(try server.events(watcher).map(\.type) == [WatchEvent.Kind.deleted.rawValue])

@@ -14,7 +14,7 @@ struct SessionTimeoutTests {
         }
     }
 
-    /// A silent session is there just before that time has passed, and gone a tick later.
+    /// A silent session is there just before that time has passed, and gone 100 ms later.
     private func expectEnd(
         of session: SessionID, after milliseconds: Int32, at server: inout MachineHarness,
         sourceLocation: SourceLocation = #_sourceLocation
@@ -22,7 +22,7 @@ struct SessionTimeoutTests {
         server.advance(milliseconds: Int64(milliseconds) - 1)
         server.sync()
         #expect(server.machine.tree.sessions[session] != nil, sourceLocation: sourceLocation)
-        server.advance(milliseconds: 501)
+        server.advance(milliseconds: 101)
         server.sync()
         #expect(server.machine.tree.sessions[session] == nil, sourceLocation: sourceLocation)
     }

@@ -244,16 +244,14 @@ import Testing
         tree.apply(3, Make.create("/ttl", form: .timeToLive, ttl: 50), time: 1000)
         tree.apply(4, Make.create("/used/x"), time: 1000)
         tree.apply(5, Make.create("/ttl/x"), time: 1000)
-        func expired(_ now: Int64, neverUsed: Int64 = 0, limit: Int = 10) -> [NodePath] {
-            tree.expiredNodes(
-                now: WallTime(milliseconds: now), neverUsedMilliseconds: neverUsed, limit: limit)
+        func expired(_ now: Int64, neverUsed: Int64 = 0) -> [NodePath] {
+            tree.expiredNodes(now: WallTime(milliseconds: now), neverUsedMilliseconds: neverUsed)
         }
         #expect(expired(5000).isEmpty)
         tree.apply(6, .delete(path: "/used/x"), time: 1001)
         tree.apply(7, .delete(path: "/ttl/x"), time: 1001)
         #expect(expired(1050) == ["/used"])
         #expect(expired(1051) == ["/ttl", "/used"])
-        #expect(expired(1051, limit: 1).count == 1)
         #expect(expired(1100, neverUsed: 100) == ["/ttl", "/used"])
         #expect(expired(1101, neverUsed: 100) == ["/ttl", "/unused", "/used"])
         tree.apply(8, .setData(path: "/ttl", data: [1], version: 1), time: 1100)

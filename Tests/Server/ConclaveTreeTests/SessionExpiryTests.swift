@@ -7,18 +7,19 @@ import Testing
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
     private let session = SessionID(rawValue: 7)
 
-    @Test("A session ends at the end of the tick in which its timeout falls", arguments: [1, 7, 100, 3000] as [Int64])
-    func boundaries(tick: Int64) {
-        for now in [0, 1, tick - 1, tick, tick + 1, 10 * tick, 12_345] {
-            for timeout in [0, 1, tick - 1, tick, 2 * tick, 2 * tick + 1, 10_000] {
-                var expiry = SessionExpiry(tickMilliseconds: tick)
+    @Test(
+        "A session ends at the end of the bucket in which its timeout falls", arguments: [1, 7, 100, 3000] as [Int64])
+    func boundaries(width: Int64) {
+        for now in [0, 1, width - 1, width, width + 1, 10 * width, 12_345] {
+            for timeout in [0, 1, width - 1, width, 2 * width, 2 * width + 1, 10_000] {
+                var expiry = SessionExpiry(bucketMilliseconds: width)
                 expiry.add(session, timeoutMilliseconds: timeout, now: at(now))
-                let end = ((now + timeout) / tick + 1) * tick
+                let end = ((now + timeout) / width + 1) * width
                 #expect(expiry.end(of: session) == at(end))
                 #expect(expiry.nextDeadline == at(end))
                 #expect(expiry.expire(now: at(end - 1)).isEmpty)
                 #expect(expiry.expire(now: at(end)) == [session])
-                #expect(end > now + timeout && end <= now + timeout + tick)
+                #expect(end > now + timeout && end <= now + timeout + width)
                 #expect(expiry.count == 0)
                 #expect(expiry.nextDeadline == nil)
             }
@@ -27,7 +28,7 @@ import Testing
 
     @Test("A touch gives the full timeout again, and costs no work before the old end")
     func touch() {
-        var expiry = SessionExpiry(tickMilliseconds: 100)
+        var expiry = SessionExpiry(bucketMilliseconds: 100)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(0))
         let isKnown = expiry.touch(session, now: at(950))
         #expect(isKnown)
@@ -43,7 +44,7 @@ import Testing
 
     @Test("A touch of the past changes nothing")
     func pastTouch() {
-        var expiry = SessionExpiry(tickMilliseconds: 100)
+        var expiry = SessionExpiry(bucketMilliseconds: 100)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(500))
         let isKnown = expiry.touch(session, now: at(0))
         #expect(isKnown)
@@ -52,7 +53,7 @@ import Testing
 
     @Test("A late sweep expires what is due and nothing that was touched")
     func lateSweep() {
-        var expiry = SessionExpiry(tickMilliseconds: 10)
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in 1...50 as ClosedRange<Int64> {
             expiry.add(SessionID(rawValue: number), timeoutMilliseconds: number * 10, now: at(0))
         }
@@ -64,7 +65,7 @@ import Testing
 
     @Test("What expires together comes sorted, ids with the top bit last")
     func sorted() {
-        var expiry = SessionExpiry(tickMilliseconds: 10)
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in [5, -1, 3, .min, 4] as [Int64] {
             expiry.add(SessionID(rawValue: number), timeoutMilliseconds: 10, now: at(0))
         }
@@ -73,7 +74,7 @@ import Testing
 
     @Test("A removed session does not end, not even when it is added again")
     func removed() {
-        var expiry = SessionExpiry(tickMilliseconds: 10)
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
         expiry.add(session, timeoutMilliseconds: 10, now: at(0))
         expiry.remove(session)
         #expect(!expiry.contains(session))
@@ -84,7 +85,7 @@ import Testing
 
     @Test("Adding a session once more changes its timeout, shorter or longer")
     func readded() {
-        var expiry = SessionExpiry(tickMilliseconds: 10)
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(0))
         expiry.add(session, timeoutMilliseconds: 50, now: at(0))
         #expect(expiry.timeoutMilliseconds(of: session) == 50)
@@ -92,9 +93,23 @@ import Testing
         #expect(expiry.expire(now: at(2000)).isEmpty)
     }
 
+    @Test("A session that is added again for every ping comes due only once per timeout")
+    func pinged() {
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
+        var wakeUps = 0
+        for now in stride(from: 0 as Int64, to: 10_000, by: 100) {
+            if let deadline = expiry.nextDeadline, deadline <= at(now) {
+                #expect(expiry.expire(now: at(now)).isEmpty)
+                wakeUps += 1
+            }
+            expiry.add(session, timeoutMilliseconds: 1000, now: at(now))
+        }
+        #expect(wakeUps <= 10)
+    }
+
     @Test("A new leader gives every session its full timeout")
     func restart() {
-        var expiry = SessionExpiry(tickMilliseconds: 10)
+        var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in 1...5 as ClosedRange<Int64> {
             expiry.add(SessionID(rawValue: number), timeoutMilliseconds: 100, now: at(0))
         }
@@ -105,7 +120,7 @@ import Testing
 
     @Test("Absurd numbers neither trap nor expire anybody early")
     func absurd() {
-        var expiry = SessionExpiry(tickMilliseconds: 0)
+        var expiry = SessionExpiry(bucketMilliseconds: 0)
         expiry.add(session, timeoutMilliseconds: .max, now: at(5))
         #expect(expiry.expire(now: at(1_000_000_000)).isEmpty)
         expiry.add(session, timeoutMilliseconds: -5, now: at(5))
@@ -114,7 +129,7 @@ import Testing
         expiry.add(session, timeoutMilliseconds: 10, now: .distantFuture)
         let isKnown = expiry.touch(session, now: .start)
         #expect(isKnown)
-        var large = SessionExpiry(tickMilliseconds: .max)
+        var large = SessionExpiry(bucketMilliseconds: .max)
         large.add(session, timeoutMilliseconds: 10, now: at(0))
         #expect(large.expire(now: at(1_000_000)).isEmpty)
     }
@@ -122,7 +137,7 @@ import Testing
     @Test("Random use agrees with a list of last touches", arguments: 0..<4 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SeededRandom(seed: seed)
-        var expiry = SessionExpiry(tickMilliseconds: 50)
+        var expiry = SessionExpiry(bucketMilliseconds: 50)
         var ends: [SessionID: (timeout: Int64, end: Int64)] = [:]
         var now: Int64 = 0
         func end(_ timeout: Int64) -> Int64 { ((now + timeout) / 50 + 1) * 50 }

@@ -88,8 +88,8 @@ import Testing
         }
         #expect(TreeImage(loaded).differences(from: TreeImage(tree)).isEmpty)
         #expect(
-            tree.expiredNodes(now: WallTime(milliseconds: .max), neverUsedMilliseconds: 1, limit: 1000)
-                == loaded.expiredNodes(now: WallTime(milliseconds: .max), neverUsedMilliseconds: 1, limit: 1000))
+            tree.expiredNodes(now: WallTime(milliseconds: .max), neverUsedMilliseconds: 1)
+                == loaded.expiredNodes(now: WallTime(milliseconds: .max), neverUsedMilliseconds: 1))
     }
 
     @Test("A slice ends with the node that reaches its limit")

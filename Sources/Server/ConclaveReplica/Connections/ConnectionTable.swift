@@ -288,17 +288,16 @@ struct ConnectionTable: Sendable {
 
     mutating func noteXid(of request: Request) { slots[request.slot].statistics.lastXid = Int64(request.xid) }
 
-    /// Whether a request now would move the session's expiry, which happens once per tick because sessions expire on
-    /// tick boundaries.
+    /// Whether a request now would move the session's expiry into a later bucket.
     ///
-    /// A touch is due every millisecond on a learner, because its leader's ticks begin at other moments than its own.
-    /// That also holds for a session that another server negotiated to be shorter than two of this server's ticks.
+    /// A touch is due every millisecond on a learner, because its leader's buckets begin at other moments than its own,
+    /// and may have another width.
     @inline(__always)
     mutating func isTouchDue(_ slot: Int, isLearning: Bool = false) -> Bool {
         guard now >= slots[slot].touchedUntil else { return false }
-        let timeout = Int64(slots[slot].sessionTimeoutMilliseconds)
-        let width = isLearning || timeout < 2 * options.tickMilliseconds ? 1 : max(1, options.tickMilliseconds)
-        slots[slot].touchedUntil = Instant(milliseconds: ((now.milliseconds + timeout) / width + 1) * width - timeout)
+        slots[slot].touchedUntil = SessionExpiry.nextUsefulTouch(
+            after: now, timeoutMilliseconds: Int64(slots[slot].sessionTimeoutMilliseconds),
+            bucketMilliseconds: isLearning ? 1 : options.expiryBucketMilliseconds)
         return true
     }
 

@@ -167,6 +167,8 @@ extension ReplicaMachine {
     package var options: EnsembleOptions { member.options }
     package var phase: Phase { role.phase }
     package var servingRole: ServingRole { member.server.role }
+    /// The deadlines of the global sessions, which only a leader or a standalone server has.
+    package var sessionExpiry: SessionExpiry { member.server.sessions.expiry }
     package var tree: DataTree { _read { yield member.server.tree } }
     package var lastApplied: Zxid { member.server.pipeline.tree.lastProcessed }
     package var currentEpoch: Int64 { member.log.currentEpoch }

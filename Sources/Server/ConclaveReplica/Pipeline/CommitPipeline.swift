@@ -27,14 +27,14 @@ struct CommitPipeline: Sendable {
     private(set) var preparer: Preparer
     /// The end of the leader's lease. Syncs that arrived later wait until it is extended.
     var leadsThrough = Instant.distantFuture
-    /// When to check next for expired container and TTL nodes.
-    private(set) var nextCleanUp = Instant.distantFuture
     /// The total size of the pending writes from this server's own clients.
     private(set) var requestBytes = 0
     private var waiters = RingBuffer<(zxid: Zxid, waiter: Waiter)>()
     /// The encoded transactions that are not applied yet. The first `handedOut` of them have been passed to the log.
     private var transactions = RingBuffer<Proposal>()
     private var handedOut = 0
+    /// It is `nil` until the server first serves.
+    private var sweeper: NodeSweeper?
 
     init(_ tree: DataTree, _ options: ServerOptions, wall: WallTime) {
         self.tree = tree
@@ -105,14 +105,17 @@ struct CommitPipeline: Sendable {
         _ = propose(ForwardedRequest(session: session, cxid: cxid, operation: .closeSession, body: []), [])
     }
 
-    /// Proposes the deletion of expired container and TTL nodes, if the periodic check is due.
-    mutating func deleteExpiredNodes(_ options: ServerOptions, now: Instant) {
-        guard now >= nextCleanUp else { return }
-        nextCleanUp = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
-        let paths = tree.expiredNodes(
-            now: preparer.wall, neverUsedMilliseconds: options.containerNeverUsedMilliseconds,
-            limit: options.containerDeletesPerMinute)
-        for path in paths where preparer.deleteContainer(path, tree) { prepared(for: .noClient) }
+    /// When to call ``deleteExpiredNodes(now:)``. The time may be in the past.
+    var nextSweep: Instant { sweeper?.nextDeadline(applied: tree.lastProcessed) ?? .distantFuture }
+
+    /// Proposes the deletion of some expired container and TTL nodes, if a slice of the sweep is due.
+    mutating func deleteExpiredNodes(now: Instant) {
+        guard now >= nextSweep, var sweeper else { return }
+        sweeper.sweep(tree, &preparer, now: now) { preparer in
+            waiters.append((preparer.lastZxid, .noClient))
+            if preparer.isFull { preparer.seal(into: &transactions) }
+        }
+        self.sweeper = sweeper
     }
 
     @inline(__always)
@@ -209,7 +212,7 @@ struct CommitPipeline: Sendable {
 
     /// Resets the preparer, so that new transactions build on the current tree.
     mutating func restart(_ options: ServerOptions, now: Instant) {
-        nextCleanUp = now.advanced(byMilliseconds: options.containerCheckMilliseconds)
+        sweeper = NodeSweeper(options, now: now)
         dropUnlogged()
         preparer = Preparer(on: tree, options, wall: preparer.wall)
     }

@@ -121,14 +121,12 @@ struct Preparer: Sendable {
         encoder.append(Transaction(header: header, change: .closeSession(paths: nil)))
     }
 
-    /// Removes a container or TTL node that is still empty.
+    /// Removes a container or TTL node that `scan` has found, unless a transaction in flight has used or replaced it.
     /// - Returns: `false` if it is not to be removed after all; there is no transaction then.
-    mutating func deleteContainer(_ path: NodePath, _ tree: DataTree) -> Bool {
+    mutating func deleteContainer(_ path: NodePath, foundBy scan: ExpiredNodeScan, _ tree: DataTree) -> Bool {
         guard let (_, node) = try? find(path.utf8.span, tree), node.childCount == 0 else { return false }
-        switch NodeOwner(stored: node.stat.owner, extendedTypes: options.extendedTypes) {
-        case .container, .timeToLive: break
-        case .persistent, .ephemeral: return false
-        }
+        let owner = NodeOwner(stored: node.stat.owner, extendedTypes: options.extendedTypes)
+        guard scan.isExpired(node.stat, owner, now: wall) else { return false }
         begin(.none, cxid: 0)
         remove(path, tree)
         finish(.deleteContainer(path: path))

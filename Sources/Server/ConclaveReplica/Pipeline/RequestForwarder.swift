@@ -58,6 +58,8 @@ struct RequestForwarder: Sendable {
     private var observers: [SessionID: UInt64] = [:]
     /// The sessions that were active since the last report to the leader, with their timeouts.
     private var touched: [SessionID: Int32] = [:]
+    /// When those sessions must be reported, even if the leader has not asked for them.
+    private(set) var touchesDue = Instant.distantFuture
     private var calls: [LeaderCall] = []
     /// The last returned array of calls and an emptied write queue, both reused to avoid allocations.
     private var takenCalls: [LeaderCall] = []
@@ -124,11 +126,15 @@ struct RequestForwarder: Sendable {
         forward(sync: sync, .root, ByteReader(body.bytes), connection.credentials.identities)
     }
 
-    mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32) { touched[session] = timeoutMilliseconds }
+    mutating func touch(_ session: SessionID, timeoutMilliseconds: Int32, reportingBy deadline: Instant) {
+        touched[session] = timeoutMilliseconds
+        touchesDue = min(touchesDue, deadline)
+    }
 
-    /// Returns the sessions that were active since the last call, sorted, for the reply to the leader's PING.
+    /// Returns the sessions that were active since the last call, sorted, for a report to the leader.
     mutating func takeTouches() -> [SessionTouch] {
         defer { touched.removeAll(keepingCapacity: true) }
+        touchesDue = .distantFuture
         return touched.sorted { $0.key < $1.key }.map { SessionTouch($0.key, timeoutMilliseconds: $0.value) }
     }
 

@@ -132,7 +132,16 @@ struct Learning: Sendable {
     }
 
     func nextDeadline(_ member: Member) -> Instant {
-        min(min(machine.nextDeadline, relay?.machine.nextDeadline ?? .distantFuture), stallDeadline(member))
+        let deadline = min(machine.nextDeadline, relay?.machine.nextDeadline ?? .distantFuture)
+        return min(deadline, min(stallDeadline(member), touchesDue(member.server)))
+    }
+
+    /// When to report active sessions although no PING has asked for them. The leader counts a session's timeout from
+    /// the report, so a late report makes the session end late. An Apache leader gets no such reports, because it
+    /// expires sessions only once per tick.
+    @inline(__always)
+    private func touchesDue(_ server: borrowing ServerMachine) -> Instant {
+        machine.leaderRevalidation >= .confirmed ? server.forwarder.touchesDue : .distantFuture
     }
 
     /// When to stop serving because the disk has been behind for `syncLimit`, so that clients move to another server.
@@ -201,6 +210,7 @@ struct Learning: Sendable {
             case .touch(let touch): machine.sendHeartbeat([touch])
             }
         }
+        if member.now >= touchesDue(member.server) { machine.sendHeartbeat(member.server.takeTouches()) }
         var actions = exchange(&spareActions, with: [])
         machine.takeActions(into: &actions)
         for action in actions {

@@ -18,7 +18,7 @@ struct LocalSessions: Sendable {
     /// Recently ended global sessions, which a leader must not mistake for other servers' local sessions.
     var endedElsewhere = EndedSessions()
 
-    init(tickMilliseconds: Int64) { expiry = SessionExpiry(tickMilliseconds: tickMilliseconds) }
+    init(_ options: ServerOptions) { expiry = SessionExpiry(bucketMilliseconds: options.expiryBucketMilliseconds) }
 
     var isEmpty: Bool { expiry.count == 0 }
     var count: Int { expiry.count }

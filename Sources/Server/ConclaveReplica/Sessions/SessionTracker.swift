@@ -34,8 +34,8 @@ struct SessionTracker: Sendable {
 
     init(_ options: ServerOptions, wall: WallTime) {
         self.options = options
-        expiry = SessionExpiry(tickMilliseconds: options.tickMilliseconds)
-        local = LocalSessions(tickMilliseconds: options.tickMilliseconds)
+        expiry = SessionExpiry(bucketMilliseconds: options.expiryBucketMilliseconds)
+        local = LocalSessions(options)
         ids = SessionIDGenerator(serverID: options.serverID, startMilliseconds: wall.milliseconds)
     }
 
@@ -44,9 +44,9 @@ struct SessionTracker: Sendable {
 
     mutating func become(_ role: ServingRole, now: Instant, _ pipeline: inout CommitPipeline) {
         (self.role, places, joining) = (role, [:], [:])
-        expiry = SessionExpiry(tickMilliseconds: options.tickMilliseconds)
+        expiry = SessionExpiry(bucketMilliseconds: options.expiryBucketMilliseconds)
         guard role != .none else { return local.forgetUpgrades() }
-        if !makesLocalSessions { local = LocalSessions(tickMilliseconds: options.tickMilliseconds) }
+        if !makesLocalSessions { local = LocalSessions(options) }
         local.restart(now: now)
         guard role.isPreparing else { return }
         // Every session gets its full timeout, because this server does not know when it was last active.
@@ -75,6 +75,10 @@ struct SessionTracker: Sendable {
         guard !makesLocalSessions else { return attachLocal(session, timeout, slot, &connections) }
         connections.awaitSession(session, timeoutMilliseconds: timeout, slot)
         if role.isLearning {
+            // A leader that refuses a session sends no reply, so the entries of closed connections are dropped in bulk.
+            if joining.count > 2 * connections.statistics.connections {
+                joining = joining.filter { connections.slot(of: $0.value) != nil }
+            }
             joining[session] = connections[slot].id
             forwarder.createSession(session, timeoutMilliseconds: timeout, connections[slot].credentials.identities)
         } else {

@@ -45,7 +45,7 @@ extension ConfigurationKey {
     private static let sessions: [ConfigurationKey] = [
         .file(
             "tickTime", .number(\.tickTimeMilliseconds, 1...int32, unit: "milliseconds"), "3000 ms",
-            "the length of a tick, the unit of session expiry and of timeouts such as `syncLimit`"),
+            "the length of a tick, the unit of timeouts such as `syncLimit`"),
         .file(
             "minSessionTimeout", .bound(\.minimumSessionTimeoutMilliseconds), "2 ticks",
             "the shortest timeout of a session that is created at this server"),
@@ -199,8 +199,8 @@ extension ConfigurationKey {
             .number(\.containerCheckIntervalMilliseconds, 1...int32, unit: "milliseconds"), "60000 ms",
             "how often to look for empty containers and expired nodes"),
         .property(
-            "znode.container.maxPerMinute", .number(\.containerMaximumPerMinute, 1...int32, unit: "nodes"), "10000",
-            "the maximum number of containers and TTL nodes deleted per minute"),
+            "znode.container.maxPerMinute", .number(\.containerMaximumPerMinute, 1...int32, unit: "nodes"), "no limit",
+            "the maximum number of containers and TTL nodes deleted per minute; Apache's default is 10000"),
         .property(
             "znode.container.maxNeverUsedIntervalMs", .special(.neverUsedContainers), "0",
             "delete a container that never had a child after this time; 0 for never"),

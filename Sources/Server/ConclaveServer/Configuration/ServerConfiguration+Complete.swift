@@ -40,7 +40,7 @@ extension ServerConfiguration {
         digestEnabled: Bool = true,
         extendedTypesEnabled: Bool = false,
         containerCheckIntervalMilliseconds: Int = 60_000,
-        containerMaximumPerMinute: Int = 10_000,
+        containerMaximumPerMinute: Int = 2_147_483_647,
         containerMaximumNeverUsedMilliseconds: Int64 = 0,
         enforcesQuota: Bool = false,
         skipsACL: Bool = false,

@@ -29,7 +29,7 @@ public struct ServerConfiguration: Sendable {
 
     // MARK: Time
 
-    /// The unit of session expiry, in milliseconds, at least 1. Key `tickTime`, 3000.
+    /// The unit of other timeouts, in milliseconds, at least 1. Key `tickTime`, 3000.
     public var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
     /// The shortest session timeout a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
     public var minimumSessionTimeoutMilliseconds: Int?
@@ -132,7 +132,8 @@ public struct ServerConfiguration: Sendable {
     /// How often containers and nodes with a time to live are looked at, in milliseconds. Key
     /// `znode.container.checkIntervalMs`, 60,000.
     public var containerCheckIntervalMilliseconds = Int(defaults.containerCheckMilliseconds)
-    /// The limit on container and TTL nodes that are removed per minute. Key `znode.container.maxPerMinute`, 10,000.
+    /// The limit on container and TTL nodes that are removed per minute. Key `znode.container.maxPerMinute`,
+    /// 2,147,483,647, which limits nothing.
     public var containerMaximumPerMinute = defaults.containerDeletesPerMinute
     /// When to delete a container that never had a child, in milliseconds after its creation; 0 for never. Key
     /// `znode.container.maxNeverUsedIntervalMs`, 0.

@@ -165,38 +165,4 @@ extension DataTree {
     /// Returns the sorted ids of sessions that own nodes but are not open. Such nodes remain if a session ended while a
     /// fuzzy snapshot was written, and the leader closes these sessions again (ZOOKEEPER-1367).
     package func ownersWithoutSession() -> [SessionID] { owners.sessions.filter { sessions[$0] == nil } }
-
-    /// Containers and TTL nodes that may be removed now, sorted by path.
-    ///
-    /// Source: ClientProtocol.md, section 11.3. Cost: the number of such nodes without children.
-    ///
-    /// - Parameters:
-    ///   - neverUsedMilliseconds: the age at which a container that never had a child also expires, or 0 for never.
-    ///   - limit: the maximum number of paths to return.
-    package func expiredNodes(now: WallTime, neverUsedMilliseconds: Int64, limit: Int) -> [NodePath] {
-        var found: [NodePath] = []
-        for ownerSlot in owners.expiring {
-            let kind = owners.kind(ownerSlot)
-            for slot in owners.members(ownerSlot) {
-                guard found.count < limit else { return found.sorted() }
-                let node = NodeIndex(rawValue: slot)
-                if isExpired(storedStat(of: node), kind, now, neverUsedMilliseconds) { found.append(path(of: node)) }
-            }
-        }
-        return found.sorted()
-    }
-
-    private func isExpired(_ stat: StoredStat, _ kind: NodeOwner, _ now: WallTime, _ neverUsed: Int64) -> Bool {
-        switch kind {
-        case .container:
-            stat.childCreates > 0 || (neverUsed > 0 && isOlder(stat.mtime, than: neverUsed, now))
-        case .timeToLive(let milliseconds): isOlder(stat.mtime, than: milliseconds, now)
-        case .persistent, .ephemeral: false
-        }
-    }
-
-    private func isOlder(_ time: Int64, than milliseconds: Int64, _ now: WallTime) -> Bool {
-        let (age, overflow) = now.milliseconds.subtractingReportingOverflow(time)
-        return overflow ? now.milliseconds > time : age > milliseconds
-    }
 }

@@ -39,15 +39,18 @@ struct OwnerTable: Sendable {
         return result.sorted()
     }
 
-    /// The slots that are in use by containers and TTL nodes, in slot order.
-    var expiring: [UInt32] {
-        slots.indices.compactMap { index in
-            switch slots[index].kind {
-            case .container, .timeToLive: slots[index].nodes > 0 ? UInt32(index) : nil
-            case .persistent, .ephemeral: nil
-            }
+    var slotCount: Int { slots.count }
+
+    /// The number of childless containers or TTL nodes in a slot; 0 if the slot has another kind of owner.
+    func expiringCount(_ slot: Int) -> Int {
+        guard slot < slots.count else { return 0 }
+        return switch slots[slot].kind {
+        case .container, .timeToLive: slots[slot].members.count
+        case .persistent, .ephemeral: 0
         }
     }
+
+    func member(at place: Int, of slot: Int) -> UInt32 { slots[slot].members[place] }
 
     /// Adds a reference to an owner value, inserting it if necessary, and returns its slot.
     mutating func retain(_ stored: Int64, extendedTypes: Bool) -> UInt32 {

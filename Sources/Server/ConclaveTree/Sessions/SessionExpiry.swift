@@ -1,17 +1,18 @@
 import ConclaveCore
 
-/// Expires idle sessions, using buckets that are one tick wide.
+/// Expires idle sessions, using buckets of equal width.
 ///
-/// A session touched at `t` expires at the end of the tick that contains `t + timeout`, so it lives at most one tick
-/// longer than its timeout. A touch only updates the session's deadline. The session moves to a later bucket when its
-/// old bucket comes due, so it is moved once per timeout and not once per request.
-/// Source: ClientProtocol.md, section 2.3.
+/// A session touched at `t` expires at the end of the bucket that contains `t + timeout`, so it lives at most one
+/// bucket's width longer than its timeout. A touch only updates the session's deadline. The session moves to a later
+/// bucket when its old bucket comes due, so it is moved once per timeout and not once per request. Only buckets with
+/// sessions exist, so narrow buckets do not wake an idle server.
+/// Source: ClientProtocol.md, section 2.3, where a bucket is one tick wide.
 package struct SessionExpiry: Sendable {
     private struct Entry: Sendable {
         var timeoutMilliseconds: Int64
-        /// The number of the tick at whose beginning the session ends.
+        /// The number of the bucket at whose beginning the session ends.
         var end: Int64
-        /// The tick of the bucket that currently holds the session. It is never later than ``end``.
+        /// The number of the bucket that currently holds the session. It is never later than ``end``.
         var filed: Int64
         /// Until when ``extendUnproven(_:now:)`` may restart the timeout. It is `nil` if the session's own client has
         /// restarted the timeout last.
@@ -19,19 +20,19 @@ package struct SessionExpiry: Sendable {
     }
 
     private struct Bucket: Sendable {
-        let tick: Int64
+        let number: Int64
         /// The sessions in insertion order. Entries of sessions that were since removed or moved are stale and are
         /// skipped.
         var sessions: [SessionID] = []
     }
 
-    private let tickMilliseconds: Int64
+    private let bucketMilliseconds: Int64
     private var entries: [SessionID: Entry] = [:]
-    /// The buckets, sorted by tick.
+    /// The buckets, sorted by number.
     private var buckets: [Bucket] = []
 
-    /// - Parameter tickMilliseconds: at least 1.
-    package init(tickMilliseconds: Int64) { self.tickMilliseconds = max(1, tickMilliseconds) }
+    /// - Parameter bucketMilliseconds: the width of a bucket, at least 1.
+    package init(bucketMilliseconds: Int64) { self.bucketMilliseconds = max(1, bucketMilliseconds) }
 
     package var count: Int { entries.count }
 
@@ -50,8 +51,10 @@ package struct SessionExpiry: Sendable {
     package mutating func add(_ session: SessionID, timeoutMilliseconds: Int64, now: Instant) {
         let timeout = max(0, timeoutMilliseconds)
         let end = end(now, timeout)
-        entries[session] = Entry(timeoutMilliseconds: timeout, end: end, filed: end)
-        file(session, in: end)
+        // A leader calls this for every ping, so a session stays in its bucket unless it now ends earlier.
+        let filed = entries[session]?.filed
+        entries[session] = Entry(timeoutMilliseconds: timeout, end: end, filed: min(filed ?? end, end))
+        if filed.map({ end < $0 }) ?? true { file(session, in: end) }
     }
 
     /// Extends a session's deadline after activity from its client. Cost: O(1).
@@ -93,10 +96,10 @@ package struct SessionExpiry: Sendable {
     /// Removes the expired sessions and returns them, sorted by id.
     package mutating func expire(now: Instant) -> [SessionID] {
         var expired: [SessionID] = []
-        while let first = buckets.first, moment(first.tick) <= now {
+        while let first = buckets.first, moment(first.number) <= now {
             buckets.removeFirst()
             for session in first.sessions {
-                guard let entry = entries[session], entry.filed == first.tick else { continue }
+                guard let entry = entries[session], entry.filed == first.number else { continue }
                 if moment(entry.end) <= now {
                     entries[session] = nil
                     expired.append(session)
@@ -110,29 +113,42 @@ package struct SessionExpiry: Sendable {
     }
 
     /// When ``expire(now:)`` should next be called, or `nil` if no bucket is waiting.
-    package var nextDeadline: Instant? { buckets.first.map { moment($0.tick) } }
+    package var nextDeadline: Instant? { buckets.first.map { moment($0.number) } }
 
-    private func end(_ now: Instant, _ timeout: Int64) -> Int64 {
+    /// Returns the time before which further touches would not move the deadline of a session that is touched at `now`.
+    @inline(__always)
+    package static func nextUsefulTouch(after now: Instant, timeoutMilliseconds: Int64, bucketMilliseconds: Int64)
+        -> Instant
+    {
+        let end = bucket(now, timeoutMilliseconds, width: bucketMilliseconds)
+        return Instant(milliseconds: end &* bucketMilliseconds &- timeoutMilliseconds)
+    }
+
+    private func end(_ now: Instant, _ timeout: Int64) -> Int64 { Self.bucket(now, timeout, width: bucketMilliseconds) }
+
+    private static func bucket(_ now: Instant, _ timeout: Int64, width: Int64) -> Int64 {
         let (sum, overflow) = now.milliseconds.addingReportingOverflow(timeout)
         let end = overflow ? Int64.max : sum
-        let (quotient, remainder) = end.quotientAndRemainder(dividingBy: tickMilliseconds)
-        // Return the floor of the quotient plus one, also for negative times, so that every bucket is one tick wide.
+        let (quotient, remainder) = end.quotientAndRemainder(dividingBy: width)
+        // Return the floor of the quotient plus one, also for negative times, so that all buckets are equally wide.
         return remainder < 0 || quotient == .max ? quotient : quotient + 1
     }
 
-    private func moment(_ tick: Int64) -> Instant {
-        let (milliseconds, overflow) = tick.multipliedReportingOverflow(by: tickMilliseconds)
+    private func moment(_ number: Int64) -> Instant {
+        let (milliseconds, overflow) = number.multipliedReportingOverflow(by: bucketMilliseconds)
         return overflow ? .distantFuture : Instant.start.advanced(byMilliseconds: milliseconds)
     }
 
-    private mutating func file(_ session: SessionID, in tick: Int64) {
-        // Search from the end, because a new deadline is usually the latest.
-        var index = buckets.count
-        while index > 0, buckets[index - 1].tick > tick { index -= 1 }
-        if index == 0 || buckets[index - 1].tick != tick {
-            buckets.insert(Bucket(tick: tick), at: index)
-            index += 1
+    private mutating func file(_ session: SessionID, in number: Int64) {
+        // The search is binary, because sessions with long timeouts can fill thousands of buckets.
+        var (index, high) = (0, buckets.count)
+        while index < high {
+            let middle = (index + high) / 2
+            if buckets[middle].number < number { index = middle + 1 } else { high = middle }
         }
-        buckets[index - 1].sessions.append(session)
+        if index == buckets.count || buckets[index].number != number {
+            buckets.insert(Bucket(number: number), at: index)
+        }
+        buckets[index].sessions.append(session)
     }
 }

@@ -64,15 +64,15 @@ struct ClientPartsTests {
         }
     }
 
-    @Test("A session is touched whenever that moves its end into another tick")
+    @Test("A session is touched whenever that moves its end into another bucket")
     mutating func touches() throws {
         let slot = try connect()
         var touched: [Int64] = []
-        for milliseconds: Int64 in 0..<9_000 {
+        for milliseconds: Int64 in 5..<70 {
             connections.now = Instant(milliseconds: milliseconds)
             if connections.isTouchDue(slot) { touched.append(milliseconds) }
         }
-        #expect(touched == [0, 2_000, 5_000, 8_000])
+        #expect(touched == [5, 20, 40, 60])
     }
 
     @Test("What was not handed to the log ends with the role; what was stays")

@@ -225,6 +225,7 @@ package struct ReplicaServer: SimulatedServer {
         let waited = world.processorWaitMilliseconds
         if cluster.hasPhysics { replica?.sampleProcessorWait(now: world.now) { waited } }
         replica?.handle(.tick, at: Self.moment(world, planted))
+        if planted == nil { checkSessionDeadlines(&world) }
         work(&world)
     }
 

@@ -13,17 +13,18 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                "Benchmarks/{embedded,embedded_cases} "
+                "Benchmarks/{embedded,embedded_cases,many-readers,new-keys,overload,soak} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,old_followers,reconnections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
-               "service,statefulset,streams*}.py Tests/Interop/interop/recovery")
+               "service,statefulset,streams*}.py Tests/Interop/interop/{production,recovery}")
 SHELL = (".ci/{linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
-RELEASE_PROGRAMS = "conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder"
+RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"
+                    "recipe-load")
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -132,7 +133,12 @@ STAGES = [
     ], needs=["build"], limit_minutes=30),
     Stage("dead-holder", "deep", "the lock of a killed holder is free at once, and that of a stopped holder is not", [
         "Benchmarks/dead-holder",
+        "Benchmarks/dead-holder --expiry",
     ], needs=["release"]),
+    Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [
+        "sync; Benchmarks/soak",
+        "Benchmarks/soak --sessions",
+    ], needs=["release"], limit_minutes=30),
     Stage("leadership", "deep", "a faulty leader is replaced, and short stalls cause no election", [
         "Benchmarks/leadership hangs -n 3",
         "Benchmarks/leadership steady -s 60",

@@ -91,6 +91,7 @@ struct BenchArguments: Sendable {
     var rounds: Int { repetitions ?? (isQuick ? 1 : 3) }
     var readRates: [Int] { rates.isEmpty ? [5_000, 20_000, 80_000, 160_000] : rates }
     var writeRates: [Int] { rates.isEmpty ? [1_000, 5_000, 10_000, 20_000, 40_000] : rates }
+    var recipeRates: [Int] { rates.isEmpty ? [1_000, 4_000, 8_000, 16_000] : rates }
 
     static let help = """
         Usage: conclave-bench [--quick] [--apache] [options] [NAME …]

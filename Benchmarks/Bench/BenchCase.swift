@@ -79,6 +79,7 @@ struct BenchCase: Sendable {
         case shapes = "Sizes, depths, connections"
         case watches = "Watches and sessions"
         case recipes = "Recipes"
+        case arrivals = "Recipes at fixed arrival rates"
         case kernel = "One awaited write"
         case storage = "Storage"
         case recovery = "Recovery"
@@ -101,8 +102,9 @@ struct BenchCase: Sendable {
     /// What the command line asks for, in the order in which it runs: failures last, for they leave servers behind.
     static func all(_ arguments: BenchArguments) -> [BenchCase] {
         let everything = [
-            encrypted(arguments), loads(arguments), atFollower(arguments), recipes, kernel(arguments), storage,
-            [fill(arguments)], resources(arguments), startUp(arguments), recovery(arguments), failures,
+            encrypted(arguments), loads(arguments), atFollower(arguments), recipes, arrivals(arguments),
+            kernel(arguments), storage, [fill(arguments)], resources(arguments), startUp(arguments),
+            recovery(arguments), failures,
         ].joined()
         return everything.filter { one in
             let suitsRedis = one.section == .kernel || Catalogue.atRedis.contains { $0.name == one.name }

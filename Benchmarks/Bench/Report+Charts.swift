@@ -1,3 +1,4 @@
+import BenchmarkKit
 import Foundation
 
 /// The charts, each with a sentence that says what it shows.
@@ -93,6 +94,37 @@ extension Report {
             "Latency over the arrival rate",
             "Requests come at a fixed rate on 16 connections, whether or not earlier ones are answered, as from users who do not "
                 + "know of each other. Latency counts from when a request was due, so a stall shows in all that fell into it.",
+            charts.joined())
+    }
+
+    var arrivals: String {
+        let kinds: [(detail: String?, title: String, unit: String)] = [
+            (nil, "Successes", "successes a second"), ("p99_us", "99th percentile of the successes' latency", "µs"),
+        ]
+        let charts = kinds.compactMap { detail, title, unit -> String? in
+            var series: [Charts.Series] = []
+            for (color, recipe) in ArrivingRecipe.allCases.enumerated() {
+                for subject in subjects {
+                    let found = points(recipe.arrivals.name + "-", subject, detail: detail)
+                    guard found.count > 1 else { continue }
+                    series.append(
+                        Charts.Series(
+                            name: "\(name(subject)), \(recipe.rawValue)", points: found.map { ($0.number, $0.value) },
+                            isDashed: subject != subjects[0], color: color))
+                }
+            }
+            guard !series.isEmpty else { return nil }
+            let rates = Set(series.flatMap(\.points).map(\.x)).sorted()
+            return "<h3>\(Charts.escaped(title)) <small>arrivals-RECIPE-N</small></h3>"
+                + Charts.lines(
+                    series, xTitle: "requests that arrive each second", yTitle: unit,
+                    xLabels: rates.map { ($0, short($0)) }, isLogarithmic: detail != nil)
+        }
+        guard !charts.isEmpty else { return "" }
+        return section(
+            "Recipes over the arrival rate",
+            "Requests arrive at a fixed rate on 32 sessions, each with a timeout of 200 ms. Above a recipe's capacity, "
+                + "its successes should stay level. Latency counts from the time at which a request was due.",
             charts.joined())
     }
 

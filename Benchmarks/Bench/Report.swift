@@ -18,7 +18,8 @@ struct Report {
         <title>Conclave benchmark</title><style>\(ReportStyle.css)</style><main>
         <h1>Conclave benchmark</h1>
         <p class="lead">\(lead)</p>
-        \(facts)\(problems)\(changes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(recipes)\(tables)
+        \(facts)\(problems)\(changes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(recipes)\(arrivals)
+        \(tables)
         <footer>Medians of \(repetitions) of \(text(results.settings.seconds)) s each, warm-up not
         counted; ± is half of the distance between the best and the worst. Operations that failed are in no figure. The load
         generator and all servers share this machine. Latencies are counted from the moment a request is queued, at fixed

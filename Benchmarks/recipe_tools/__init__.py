@@ -1,1 +1,1 @@
-"""What `compare-recipes` starts besides the servers: a relay that delays, and etcd."""
+"""What the benchmarks of the recipes need besides their workloads: servers, a relay that delays, and etcd."""

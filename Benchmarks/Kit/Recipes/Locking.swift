@@ -38,7 +38,20 @@ extension RecipeMeasurement {
             },
         ] + [8, 32, 128].map { handoffs($0) } + [tasks(1_000)]
 
-    static let crowdedLocks = [handoffs(1_000), tasks(10_000)]
+    static let crowdedLocks = [handoffs(1_000), tasks(10_000), newKeys]
+
+    private static let newKeys = RecipeMeasurement(name: "new-keys-32", text: "lock-per-key by 32 tasks of one client")
+    {
+        environment in
+        try await environment.withClients(1) { clients in
+            let keys = Atomic(0)
+            let body: @Sendable () async throws -> Void = {
+                let key = keys.add(1, ordering: .relaxed).newValue
+                try await DistributedLock(clients[0], at: "\(environment.folder)/\(key)").withLock { _ in }
+            }
+            return try await environment.rate(Array(repeating: body, count: 32))
+        }
+    }
 
     /// Bodies that take the same lock through one client. A hold that is lost makes them throw.
     static func lockingTasks(

@@ -3,8 +3,8 @@ import Recipes
 import Synchronization
 
 /// What a measurement found, in the words that the rivals' tools use too.
-package struct RecipeFigure: Sendable {
-    package enum Unit: String, Sendable {
+package struct RecipeFigure: Encodable, Sendable {
+    package enum Unit: String, Encodable, Sendable {
         /// More is better.
         case perSecond = "/s"
         /// Less is better.
@@ -19,6 +19,8 @@ package struct RecipeFigure: Sendable {
     package let unit: Unit
     /// Other numbers under their names in results.
     package var details: [String: Double] = [:]
+    /// For an open-loop load, the share of successes in each slice of time; see ``ArrivalTally``.
+    package var timeline: [Double] = []
 }
 
 /// One recipe under load.
@@ -30,12 +32,13 @@ package struct RecipeMeasurement: Sendable {
 
     /// Those that `conclave-bench` runs.
     package static let suite: [RecipeMeasurement] = [
-        locks, elections, barriers, queues, naming, counters, groups, schedules, agreements,
+        locks, readWriteLocks, elections, barriers, queues, naming, counters, groups, schedules, agreements,
     ].flatMap(\.self)
 
     /// Also those that take long, leave many nodes behind or need a relay.
     package static let all: [RecipeMeasurement] = [
-        suite, crowdedLocks, [concurrentPuts, concurrentIDs], roundTrips, bytes,
+        suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], roundTrips, bytes,
+        ArrivingRecipe.allCases.map(\.capacity), ArrivingRecipe.allCases.map(\.arrivals),
     ].flatMap(\.self)
 
     /// What is put into queues.
@@ -46,10 +49,16 @@ package struct RecipeMeasurement: Sendable {
 
 /// Where and how long to measure.
 package struct RecipeEnvironment: Sendable {
-    let servers: String
+    package let servers: String
     let seconds: Double
     /// The folder of this run, so that runs do not meet.
-    let folder: String
+    package let folder: String
+    /// The servers' processes, if they run on this machine and their processor time is to be included.
+    package var processes: ServerProcess?
+    /// The number of requests that arrive each second in an open-loop load.
+    package var arrivalRate = 1_000
+    /// An open-loop load calls this closure at the moment from which its timeline counts.
+    package var onFirstArrival: @Sendable () -> Void = {}
 
     package init(servers: String, seconds: Double, folder: String) {
         self.servers = servers

@@ -68,6 +68,9 @@ struct ReportTests {
                     "set-rate-\(rate)", "Fixed arrival rates", 90,
                     ["p50_us": [90], "p99_us": [900], "per_second": [min(Double(rate), 30_000)]])
             }
+            for rate in [1_000, 4_000] {
+                add("arrivals-read-lock-\(rate)", "Recipes at fixed arrival rates", 950, ["p99_us": [7_000]])
+            }
             for bytes in [0, 1_024] { add("set-size-\(bytes)", "Sizes", 1_000) }
             add("leader-stopped", "Failures", 900)
             figures[figures.count - 1].timeline = .init(
@@ -77,6 +80,7 @@ struct ReportTests {
         let html = Report(results).html
         #expect(html.contains("Latency over the arrival rate"))
         #expect(html.contains("Conclave does not keep up with 50,000 a second: 30,000 were answered."))
+        #expect(html.contains("Conclave, read-lock: 950") && html.contains("Conclave, read-lock: 7,000"))
         #expect(html.contains("Size of the value"))
         #expect(html.contains(">stands still</text>") && html.contains(">goes on</text>"))
     }

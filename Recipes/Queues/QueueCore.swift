@@ -96,7 +96,6 @@ final class QueueCore<Item: QueueItem>: Sendable {
         _ rest: inout ArraySlice<[UInt8]>, prefix: String, _ waitPolicy: QueueWaitPolicy
     ) async throws(ZooKeeperError) -> Bool {
         let path = NodePath.text(of: prefix, below: nodes.items)
-        let (deadline, waits) = (deadline(waitPolicy), waitPolicy.waits)
         var countLimit = min(Self.batchLimit, settings.limit ?? .max)
         while !rest.isEmpty {
             var batch: [WriteOperation] = []
@@ -108,8 +107,11 @@ final class QueueCore<Item: QueueItem>: Sendable {
             }
             let creates = batch
             do throws(ZooKeeperError) {
-                let isPut = try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> Bool in
-                    try await self.put(creates, waits: waits, expiry)
+                // Several items may have to wait for room that a later single item does not need.
+                let key: AdmissionGates.Key? =
+                    creates.count > 1 && settings.limit != nil ? nil : .put(NodeName(settings.path))
+                let isPut = try await call(key, waitPolicy) { expiry throws(ZooKeeperError) in
+                    try await self.put(creates, waits: waitPolicy.waits, expiry)
                 }
                 guard isPut else { return false }
             } catch {
@@ -133,19 +135,15 @@ final class QueueCore<Item: QueueItem>: Sendable {
     private func put(
         _ creates: [WriteOperation], waits: Bool, _ expiry: Expiry
     ) async throws(ZooKeeperError) -> Bool {
-        do throws(ZooKeeperError) {
-            if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
-            guard waits else { return false }
-            // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
-            let place = try await waitForTurn(putters)
-            defer { place.abandon() }
-            repeat {
-                try await waitForRoom(for: creates.count)
-            } while try await !putIfRoom(creates, waitsForPuts: true, expiry)
-            return true
-        } catch {
-            throw explainCancellation(error, expiry)
-        }
+        if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
+        guard waits else { return false }
+        // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
+        let place = try await waitForTurn(putters)
+        defer { place.abandon() }
+        repeat {
+            try await waitForRoom(for: creates.count)
+        } while try await !putIfRoom(creates, waitsForPuts: true, expiry)
+        return true
     }
 
     /// Puts items in one transaction, exactly once as long as the session lives. Returns `false` if there is no room.
@@ -218,8 +216,8 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
-        return try await deadline(waitPolicy).limit { (expiry: Expiry) async throws(ZooKeeperError) -> [Item]? in
-            try await self.get(waits: waitPolicy.waits, expiry) { snapshot throws(ZooKeeperError) in
+        return try await call(.take(NodeName(settings.path)), waitPolicy) { _ throws(ZooKeeperError) -> [Item]? in
+            try await self.get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await self.takeNow(upTo: count, snapshot)?.map(\.item)
             }
         }
@@ -227,8 +225,8 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
     func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await deadline(waitPolicy).limit { (expiry: Expiry) async throws(ZooKeeperError) -> QueueDelivery<Item>? in
-            try await self.get(waits: waitPolicy.waits, expiry) { snapshot throws(ZooKeeperError) in
+        try await call(.take(NodeName(settings.path)), waitPolicy) { _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
+            try await self.get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await self.claimNow(snapshot)
             }
         }
@@ -237,26 +235,21 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Calls `getNow` until it returns a value, waiting in the line of consumers between attempts. If `waits` is false,
     /// tries only once.
     private func get<Value: Sendable>(
-        waits: Bool, _ expiry: Expiry, _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
+        waits: Bool, _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
     ) async throws(ZooKeeperError) -> Value? {
         var place: Hold?
         var snapshot: QueueSnapshot?
         defer { place?.abandon() }
-        do throws(ZooKeeperError) {
-            while true {
-                if let got = try await getNow(snapshot.take()) { return got }
-                guard waits else { return nil }
-                if place?.isLive != true { place = try await waitForTurn(takers) }
-                snapshot = try await waitForItem()
-                // There is an item for the next waiter too, so leave the line now and let that waiter proceed in
-                // parallel.
-                if snapshot?.hasSeveral == true {
-                    place?.abandon()
-                    place = nil
-                }
+        while true {
+            if let got = try await getNow(snapshot.take()) { return got }
+            guard waits else { return nil }
+            if place?.isLive != true { place = try await waitForTurn(takers) }
+            snapshot = try await waitForItem()
+            // There is an item for the next waiter too, so leave the line now and let that waiter proceed in parallel.
+            if snapshot?.hasSeveral == true {
+                place?.abandon()
+                place = nil
             }
-        } catch {
-            throw explainCancellation(error, expiry)
         }
     }
 
@@ -955,11 +948,26 @@ final class QueueCore<Item: QueueItem>: Sendable {
         try await client.awaitConnection(for: settings.path)
     }
 
-    /// Returns the deadline of a call. A non-blocking call ends as soon as there is no connection.
-    private func deadline(_ waitPolicy: QueueWaitPolicy) -> Deadline {
-        switch waitPolicy {
-        case .once: Deadline(whileConnected: client, path: settings.path)
-        case .until(let deadline): deadline
+    /// Runs one put, take or claim within its deadline. A call that may wait and has a key is subject to the
+    /// session's ``AdmissionControl``. A non-blocking call ends as soon as there is no connection.
+    private func call<R: Sendable>(
+        _ key: AdmissionGates.Key?, _ waitPolicy: QueueWaitPolicy,
+        _ work: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
+    ) async throws(ZooKeeperError) -> R {
+        let deadline =
+            switch waitPolicy {
+            case .once: Deadline(whileConnected: client, path: settings.path)
+            case .until(let deadline): deadline
+            }
+        return try await deadline.limit { [self] (expiry: Expiry) async throws(ZooKeeperError) -> R in
+            do throws(ZooKeeperError) {
+                guard waitPolicy.waits, let key else { return try await work(expiry) }
+                return try await Admission.run(key, of: client, by: deadline) { () async throws(ZooKeeperError) in
+                    try await work(expiry)
+                }
+            } catch {
+                throw explainCancellation(error, expiry)
+            }
         }
     }
 

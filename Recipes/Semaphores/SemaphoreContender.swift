@@ -65,6 +65,7 @@ final class SemaphoreContender {
         do throws(ZooKeeperError) {
             // A non-blocking attempt reads first, so that it writes nothing while the semaphore is busy.
             if attempt.isTry, try await !readState().isFree(for: permits) { return nil }
+            try await watcher.shortcuts?.admit(to: plan.locks)
             while true {
                 do throws(ZooKeeperError) {
                     switch phase {
@@ -216,6 +217,7 @@ final class SemaphoreContender {
             for case .dataSet(let stat) in try await taking.value() {
                 leaseParents.found()
                 notifier?.waiter?.leave(.deleted)
+                watcher.shortcuts?.succeeded()
                 return Leases(paths: leases, czxid: stat.czxid)
             }
         } catch {
@@ -321,8 +323,7 @@ final class SemaphoreContender {
         switch phase {
         case .nothing, .left: break
         case .queued(let own), .first(let own): watcher.abandon(node(own))
-        case .unknown:
-            for parent in [plan.locks, plan.leases] { attempt.removeNodes(of: id, below: parent) }
+        case .unknown: watcher.abandon(id, below: [plan.locks, plan.leases])
         }
     }
 }

@@ -46,11 +46,12 @@ final class PredecessorWatcher {
             if lists || parents.hasMissed { parents.provide(in: &pipeline) }
             let made = pipeline.create(prefix, identity, mode: .ephemeralSequential, acl: attempt.acl)
             if lists {
-                listing = (pipeline.names(below: parent, newest: shortcuts?.listingLimit), connection)
+                listing = (pipeline.names(below: parent, shortcuts?.firstScope(beside: prefix)), connection)
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in shortcuts?.join(line, submit) ?? submit() }
             do throws(ZooKeeperError) {
+                try await shortcuts?.awaitReply(to: made)
                 let node = try await made.value()
                 parents.found()
                 if await shortcuts?.created(node, listing: listing?.names, on: connection) == true { listing = nil }
@@ -70,10 +71,10 @@ final class PredecessorWatcher {
 
     /// Adds a listing to `pipeline`. The next call of ``list()`` returns its result.
     func requestListing(in pipeline: inout Pipeline) {
-        listing = (pipeline.names(below: parent), client.connectionNumber)
+        listing = (pipeline.names(below: parent, shortcuts?.scope), client.connectionNumber)
     }
 
-    /// Returns the names of all the parent's children, in any order.
+    /// Returns the names of the parent's children, in any order. For a reader, a shortcut may omit the other readers.
     func list() async throws(ZooKeeperError) -> [String] {
         if listing == nil {
             var pipeline = Pipeline(client)
@@ -81,10 +82,10 @@ final class PredecessorWatcher {
             await pipeline.send()
         }
         guard let listing = listing.take() else { preconditionFailure("a listing must have been requested") }
-        let names = try await listing.names.value().names
+        let children = try await listing.names.value()
         if own == nil, shortcuts?.waiter == nil { parents.seen() }
-        shortcuts?.listed(names, on: listing.connection)
-        return names
+        shortcuts?.listed(children, on: listing.connection)
+        return children.names
     }
 
     // MARK: - Watch
@@ -160,7 +161,8 @@ final class PredecessorWatcher {
     /// Deletes the contender's node in a background task. The task is not affected by the caller's cancellation, and
     /// retries after each lost connection until the node is gone or the session has ended.
     func abandon(_ path: String) {
-        client.cleaner.start { [waiter = shortcuts?.reset()] client throws(ZooKeeperError) in
+        let waiter = shortcuts?.reset()
+        cleanUp { client throws(ZooKeeperError) in
             defer { waiter?.leave(.unknown) }
             do throws(ZooKeeperError) {
                 try await client.delete(path)
@@ -168,6 +170,23 @@ final class PredecessorWatcher {
             } catch let error where error.code == .noNode {
                 // The node is already gone, which is the goal.
             }
+        }
+    }
+
+    /// Deletes in the background the nodes with `id` that a request without a reply may have created below `parents`.
+    func abandon(_ id: AttemptID, below parents: [String]) {
+        let lateReply = shortcuts?.lateReply
+        cleanUp { client throws(ZooKeeperError) in
+            if try await lateReply?.deleteNode(with: client) == true { return }
+            for parent in parents { try await client.sweep(below: parent, after: id) }
+        }
+    }
+
+    private func cleanUp(_ work: @escaping Cleaner.Work) {
+        let admission = shortcuts?.abandon()
+        client.cleaner.start { client throws(ZooKeeperError) in
+            defer { withExtendedLifetime(admission) {} }
+            try await work(client)
         }
     }
 }

@@ -79,6 +79,7 @@ class QueueContender {
     func acquire() async throws(ZooKeeperError) -> Hold? {
         // A non-blocking attempt reads before it writes, so that polling a held lock costs one read each time.
         if attempt.isTry, try await isTaken() { return nil }
+        try await watcher.shortcuts?.admit(to: attempt.path)
         for _ in 0..<RecipeLimits.attempts.value {
             var own = try await enqueue()
             do throws(ZooKeeperError) {
@@ -126,7 +127,7 @@ class QueueContender {
                 } catch let end {
                     // A create that was cancelled or lost its connection has an unknown outcome. The attempt ends
                     // without knowing its node's name, so a background task deletes the node by id.
-                    if error.isOutcomeUnknown { attempt.removeNodes(of: id, below: attempt.path) }
+                    if error.isOutcomeUnknown { watcher.abandon(id, below: [attempt.path]) }
                     throw end
                 }
             }
@@ -250,6 +251,7 @@ class QueueContender {
             removal: .byName, marker: marker, recipeTrace: attempt.recipeTrace,
             notifier: watcher.shortcuts?.granted(path, isFirst: isLowest && !own.isReplacement))
         hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
+        watcher.shortcuts?.succeeded()
         return hold
     }
 

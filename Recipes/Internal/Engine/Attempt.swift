@@ -31,6 +31,8 @@ final class Attempt {
     let isTry: Bool
     /// Whether the timeout is zero, so that the attempt throws `deadlineExceeded` wherever it would have to wait.
     let isImmediate: Bool
+    /// The deadline at which ``run(_:at:acl:by:patience:afterLoss:recipeTrace:_:)`` cancels the attempt.
+    let deadline: Deadline
     /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
     private var hasToldWaiting = false
@@ -45,13 +47,14 @@ final class Attempt {
     /// `Attempt.run` instead.
     init(
         _ client: ZooKeeperClient, _ path: String, _ acl: [ACL] = .clientDefault, isTry: Bool = false,
-        isImmediate: Bool = false, recipeTrace: RecipeTrace? = nil
+        isImmediate: Bool = false, deadline: Deadline = .never, recipeTrace: RecipeTrace? = nil
     ) {
         self.client = client
         self.path = path
         self.acl = acl
         self.isTry = isTry
         self.isImmediate = isImmediate
+        self.deadline = deadline
         self.recipeTrace = recipeTrace
     }
 
@@ -105,7 +108,8 @@ final class Attempt {
         // granted at that moment therefore reaches the caller, which releases it as usual.
         return try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> R in
             let attempt = Attempt(
-                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
+                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, deadline: deadline,
+                recipeTrace: recipeTrace)
             do throws(ZooKeeperError) {
                 return try await body(attempt)
             } catch {

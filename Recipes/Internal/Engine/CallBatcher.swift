@@ -112,14 +112,8 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
             return (batch, isAlone)
         }
         guard isAlone else { return batch }
-        // Waking another thread takes longer than sending, so the batch starts on this thread where Swift allows that.
         // The caller cannot leave the batch before its task is stored.
-        let task =
-            if #available(macOS 26, *) {
-                Task.immediate(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
-            } else {
-                Task(executorPreference: runtime.executor) { await self.perform(batch, key, runtime) }
-            }
+        let task = runtime.startImmediately { await self.perform(batch, key, runtime) }
         lanes.withLock { _ in batch.task = task }
         return batch
     }

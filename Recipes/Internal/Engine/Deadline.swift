@@ -39,6 +39,11 @@ struct Deadline: Sendable {
         (end, isAsked, isImmediate) = (.disconnection(of: client, path: path), false, false)
     }
 
+    /// When the call's timeout began and how long it is, or `nil` if the call has no timeout.
+    var span: (start: Instant, length: Duration)? {
+        if case .at(let moment, _) = end { (moment.advanced(by: .zero - timeout), timeout) } else { nil }
+    }
+
     /// Runs an attempt and cancels it when the deadline passes. The `Expiry` tells the attempt whether a cancellation
     /// came from the deadline.
     ///
@@ -47,55 +52,57 @@ struct Deadline: Sendable {
         _ attempt: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let expiry = Expiry(timeout: timeout)
-        let end = end
         switch end {
         case .never: return try await attempt(expiry)
-        case .at: break
+        case .at(let moment, let runtime):
+            return try await Self.run(attempt, expiry, on: runtime) { runtime.alarm(at: moment, $0) }.get()
         case .disconnection(let client, let path):
             if client.lacksConnection { throw ZooKeeperError.noConnectionForTry(at: path) }
-        }
-        let result = await withTaskGroup(
-            of: Result<R, ZooKeeperError>?.self, returning: Result<R, ZooKeeperError>.self
-        ) { group in
-            group.addTask {
-                do throws(ZooKeeperError) {
-                    return .success(try await attempt(expiry))
-                } catch {
-                    return .failure(error)
-                }
+            let result = await Self.run(attempt, expiry, on: client.runtime, until: client.alarmAtDisconnection)
+            if expiry.isSet, case .failure(let error) = result, error.code == .deadlineExceeded {
+                throw ZooKeeperError.noConnectionForTry(at: path).afterWrite(if: error.mayHaveWritten)
             }
-            group.addTask {
-                if await end.comes() { expiry.set() }
-                return nil
-            }
-            var result: Result<R, ZooKeeperError>?
-            while let step = await group.next() {
-                if let step { result = step }
-                group.cancelAll()
-            }
-            guard let result else { preconditionFailure("the attempt's task ended without a result") }
-            return result
+            return try result.get()
         }
-        if expiry.isSet, case .disconnection(_, let path) = end, case .failure(let error) = result,
-            error.code == .deadlineExceeded
-        {
-            throw ZooKeeperError.noConnectionForTry(at: path).afterWrite(if: error.mayHaveWritten)
+    }
+
+    /// Runs the attempt in a task of its own, which either the alarm or the caller's cancellation cancels. That is half
+    /// the cost of a task group with a second task that sleeps, and overload multiplies the cost of a timeout.
+    private static func run<R: Sendable>(
+        _ attempt: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R, _ expiry: Expiry,
+        on runtime: any ClientRuntime, until setAlarm: (@escaping @Sendable () -> Void) -> Alarm
+    ) async -> Result<R, ZooKeeperError> {
+        let work: @Sendable () async -> Result<R, ZooKeeperError> = {
+            do throws(ZooKeeperError) {
+                return .success(try await attempt(expiry))
+            } catch {
+                return .failure(error)
+            }
         }
-        return try result.get()
+        // A new task would send its first request before the cancellation reached it.
+        if Task.isCancelled { return await work() }
+        let task = runtime.startImmediately(work)
+        let alarm = setAlarm {
+            expiry.set()
+            task.cancel()
+        }
+        defer { alarm.cancel() }
+        return await withTaskCancellationHandler {
+            await task.value
+        } onCancel: {
+            task.cancel()
+        }
     }
 }
 
-extension Deadline.End {
-    /// Waits until the deadline passes. Returns `false` if the task is cancelled first, because the attempt has ended.
-    fileprivate func comes() async -> Bool {
-        // Both waits throw only when the task is cancelled.
-        switch self {
-        case .never: return false
-        case .at(let moment, let runtime):
-            return (try? await runtime.sleep(until: moment)) != nil
-        case .disconnection(let client, _):
-            return (try? await client.untilDisconnected()) != nil
+extension ZooKeeperClient {
+    /// Calls `action` as soon as the client has no connection.
+    fileprivate func alarmAtDisconnection(_ action: @escaping @Sendable () -> Void) -> Alarm {
+        let task = Task.detached(executorPreference: runtime.executor) {
+            // The wait throws only when the alarm is cancelled.
+            if (try? await self.untilDisconnected()) != nil { action() }
         }
+        return Alarm { task.cancel() }
     }
 }
 

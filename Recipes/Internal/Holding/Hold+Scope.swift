@@ -38,7 +38,8 @@ extension Hold {
     /// - Parameter isNested: whether this is an inner scope of a reentrant lock, for which ``join()`` was called.
     /// - Throws: `holdLost` if the hold was lost before the body ended, including a loss that only the release reveals.
     func scope<R>(isNested: Bool = false, _ body: () async throws -> R) async throws -> R {
-        let holds = TaskHolds.current + [HeldScope(first: self)]
+        // Drop the ended scopes, or a chain of bodies that start each other as tasks would keep every earlier hold.
+        let holds = TaskHolds.current.filter { !$0.first.scopes.isOver } + [HeldScope(first: self)]
         let (recipeTrace, client) = (recipeTrace, client)
         let result = await run(isNested: isNested) {
             try await TaskHolds.$current.bind(holds) {

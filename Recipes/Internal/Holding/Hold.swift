@@ -106,7 +106,7 @@ package final class Hold: Sendable {
     /// Turns a shared hold into an exclusive one. The caller has checked that no earlier reader remains.
     func becomeExclusive() {
         isUpgraded.store(true, ordering: .releasing)
-        HoldRegistry.shared.loseConflicting(with: self)
+        HoldRegistry.shared.upgraded(self)
     }
 
     /// Whether the hold has not ended and the hold window is open, so that no other client can hold the lock now.
@@ -161,8 +161,13 @@ package final class Hold: Sendable {
         monitors.observe(ownWatch) { [self] watch in startMonitor { [self] in await watchOwnNode(path, watch) } }
     }
 
-    /// Starts a task that reports the hold as lost when the node at `path` is deleted.
-    func monitorNode(_ path: String) { startMonitor { [self] in await watchOwnNode(path, nil) } }
+    /// After ``unwatchedTime``, starts a task that reports the hold as lost when the node at `path` is deleted.
+    func monitorNode(_ path: String) {
+        guard isLive else { return }
+        monitors.schedule(after: Self.unwatchedTime, on: client.runtime) { [self] in
+            startMonitor { [self] in await watchOwnNode(path, nil) }
+        }
+    }
 
     private func startMonitor(_ work: @escaping @Sendable () async -> Void) {
         if isLive { monitors.start(on: client.runtime, work) }
@@ -170,8 +175,6 @@ package final class Hold: Sendable {
 
     private func watchOwnNode(_ path: String, _ armed: Watch?) async {
         var watch = armed
-        // The sleep throws only if this task is cancelled, which means that the hold has ended.
-        if watch == nil, (try? await client.runtime.sleep(for: Self.unwatchedTime)) == nil { return }
         while isLive {
             do throws(ZooKeeperError) {
                 if let watch, try await watch.fired().kind == .deleted, !replacement.mayRecreateNode {

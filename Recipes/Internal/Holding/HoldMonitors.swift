@@ -1,4 +1,5 @@
 import ConclaveClient
+import ConclaveCore
 import Synchronization
 
 /// Owns the observers and tasks that detect the loss of one hold, so that they can be stopped together. An observer is
@@ -7,6 +8,7 @@ final class HoldMonitors: Sendable {
     private struct State {
         var isStopped = false
         var tasks: [Task<Void, Never>] = []
+        var alarms: [Alarm] = []
         var window: (client: ZooKeeperClient, observer: UInt64)?
         var watch: Watch?
     }
@@ -32,10 +34,17 @@ final class HoldMonitors: Sendable {
         keep { $0.tasks.append(task) }
     }
 
+    /// Calls `action` on any thread after `delay`, unless ``stop()`` is called first.
+    func schedule(after delay: Duration, on runtime: any ClientRuntime, _ action: @escaping @Sendable () -> Void) {
+        let alarm = runtime.alarm(at: runtime.now.advanced(by: delay), action)
+        keep { $0.alarms.append(alarm) }
+    }
+
     /// Stops all monitors, including any that are added later.
     func stop() {
         let old = state.withLock { exchange(&$0, with: State(isStopped: true)) }
         for task in old.tasks { task.cancel() }
+        for alarm in old.alarms { alarm.cancel() }
         if let window = old.window { window.client.driver.forgetHoldObserver(window.observer) }
     }
 

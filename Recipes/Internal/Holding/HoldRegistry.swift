@@ -13,36 +13,55 @@ final class HoldRegistry: Sendable {
         let path: NodeName
     }
 
+    /// The holds of one client at one path. Adding or removing a shared hold does not visit the other shared holds.
+    private struct Holders {
+        var exclusive: [Hold] = []
+        var shared: [ObjectIdentifier: Hold] = [:]
+
+        var isEmpty: Bool { exclusive.isEmpty && shared.isEmpty }
+
+        /// Adds a hold, and returns the holds that conflict with it.
+        mutating func insert(_ hold: Hold, isShared: Bool) -> [Hold] {
+            var conflicting = exclusive.filter { $0 !== hold }
+            if isShared {
+                shared[ObjectIdentifier(hold)] = hold
+            } else {
+                exclusive.append(hold)
+                // Sorting keeps simulations deterministic.
+                conflicting += shared.values.filter { $0 !== hold }.sorted { $0.path < $1.path }
+            }
+            return conflicting
+        }
+
+        mutating func remove(_ hold: Hold) {
+            exclusive.removeAll { $0 === hold }
+            shared[ObjectIdentifier(hold)] = nil
+        }
+    }
+
     static let shared = HoldRegistry()
 
-    private let holds = Mutex<[Place: [Hold]]>([:])
+    private let holds = Mutex<[Place: Holders]>([:])
 
     /// Registers a hold that is about to be granted. The nodes of conflicting holds must already be gone on the
     /// servers, so those holds are marked as lost.
     func insert(_ hold: Hold) {
-        let isAlone = holds.withLock { holds in
-            hold.nodes.reduce(true) { isAlone, node in
-                Self.append(hold, to: &holds[place(of: node, hold), default: []]) && isAlone
+        let overtaken = holds.withLock { holds in
+            hold.nodes.flatMap {
+                holds[place(of: $0, hold), default: Holders()].insert(hold, isShared: hold.shares($0))
             }
         }
-        if !isAlone { loseConflicting(with: hold) }
+        for old in overtaken { old.lose(.nodeRemoved) }
     }
 
-    /// Appends `hold` and returns whether it is the only element.
-    private static func append(_ hold: Hold, to holds: inout [Hold]) -> Bool {
-        holds.append(hold)
-        return holds.count == 1
-    }
-
-    /// Marks as lost every other hold of the same client that conflicts with `hold`.
-    func loseConflicting(with hold: Hold) {
+    /// Registers a live shared hold as exclusive, and marks the client's other holds of the lock as lost.
+    func upgraded(_ hold: Hold) {
         let overtaken = holds.withLock { holds in
-            hold.nodes.flatMap { node in
-                holds[place(of: node, hold), default: []].filter { old in
-                    old !== hold
-                        && !(hold.shares(node)
-                            && old.nodes.contains { $0.parent.isSameNode(as: node.parent) && old.shares($0) })
-                }
+            hold.nodes.flatMap { node -> [Hold] in
+                guard let index = holds.index(forKey: place(of: node, hold)) else { return [] }
+                guard holds.values[index].shared[ObjectIdentifier(hold)] != nil else { return [] }
+                holds.values[index].remove(hold)
+                return holds.values[index].insert(hold, isShared: false)
             }
         }
         for old in overtaken { old.lose(.nodeRemoved) }
@@ -51,7 +70,8 @@ final class HoldRegistry: Sendable {
     /// Whether `client` has a valid hold of the lock or election at `path`.
     func hasValidHold(at path: String, of client: ZooKeeperClient) -> Bool {
         let place = Place(client: ObjectIdentifier(client), path: NodeName(path))
-        return holds.withLock { $0[place] }?.contains(where: \.isValid) ?? false
+        guard let holders = holds.withLock({ $0[place] }) else { return false }
+        return holders.exclusive.contains(where: \.isValid) || holders.shared.values.contains(where: \.isValid)
     }
 
     private func place(of node: HeldNode, _ hold: Hold) -> Place {
@@ -62,7 +82,7 @@ final class HoldRegistry: Sendable {
         holds.withLock { holds in
             for node in hold.nodes {
                 guard let index = holds.index(forKey: place(of: node, hold)) else { continue }
-                holds.values[index].removeAll { $0 === hold }
+                holds.values[index].remove(hold)
                 if holds.values[index].isEmpty { holds.remove(at: index) }
             }
         }

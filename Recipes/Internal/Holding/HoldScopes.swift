@@ -17,6 +17,9 @@ final class HoldScopes: Sendable {
     /// Whether the hold is used by a scope such as `withLock`, rather than only through a grant from `acquire`.
     var isEntered: Bool { state.withLock { $0.isEntered } }
 
+    /// Whether the owner and all nested scopes have ended.
+    var isOver: Bool { state.withLock { $0.isOver } }
+
     func enter() { state.withLock { $0.isEntered = true } }
 
     /// Counts one more nested scope. Returns `false` if all scopes have already ended.

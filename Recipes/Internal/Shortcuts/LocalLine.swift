@@ -77,6 +77,8 @@ struct LocalLine {
     private var unansweredDeletes: Set<WaiterID> = []
     /// Whether an unanswered delete has since failed, so that a released node may still precede this line's waiters.
     private var hasFailedDelete = false
+    /// The number of waiters whose nodes are not named as a reader's.
+    private(set) var writerCount = 0
 
     var count: Int { entries.count }
 
@@ -95,6 +97,7 @@ struct LocalLine {
 
     mutating func entered(_ id: WaiterID, as role: Role) {
         entries[id] = Entry(role: role, previous: last)
+        if !role.hasSharedName { writerCount += 1 }
         if let last { entries[last]?.next = id }
         last = id
     }
@@ -166,6 +169,7 @@ struct LocalLine {
             if unansweredDeletes.remove(id) != nil, how != .deleted { hasFailedDelete = true }
             return nil
         }
+        if !entry.role.hasSharedName { writerCount -= 1 }
         if let previous = entry.previous { entries[previous]?.next = entry.next }
         guard let next = entry.next, let link = entries[next]?.link else {
             last = entry.previous

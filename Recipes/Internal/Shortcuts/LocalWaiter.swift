@@ -48,6 +48,9 @@ final class LocalWaiter: Sendable {
 
         /// The number of waiters in the line, including holders.
         var count: Int { state.withLock { $0.line.count } }
+
+        /// Whether any waiter or holder in the line blocks the readers behind it.
+        var hasWriter: Bool { state.withLock { $0.line.writerCount > 0 } }
     }
 
     fileprivate struct Registration {

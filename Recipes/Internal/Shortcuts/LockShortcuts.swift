@@ -8,6 +8,9 @@ import ConclaveCore
 /// | ``Receipts`` | the listing after the predecessor's release |
 /// | ``LocalLine`` | listings and notifications between the tasks of one session |
 /// | ``ShortListing`` | reading all of a long queue in order to join it |
+/// | ``ReaderListing`` | reading the other readers in order to join them |
+/// | ``LateReply`` | the listing that finds the node of an abandoned create |
+/// | ``AdmissionControl`` | all requests of the attempts that an overloaded lock could not serve in time |
 ///
 /// Each of these types gives its own safety argument. Whenever one is in doubt, the contender lists the whole queue.
 struct LockShortcuts {
@@ -16,15 +19,21 @@ struct LockShortcuts {
     private let role: LocalLine.Role?
     /// Whether the calling task may already hold this lock. Only a full listing can reveal that deadlock.
     private let mayDeadlock: Bool
+    /// Whether the contender is a candidate of an election, to which a leader can hand over only if it has a node.
+    private let isCandidate: Bool
     let receipts: Receipts?
     private(set) var waiter: LocalWaiter?
     private var shortListing: ShortListing?
+    private var readerListing: ReaderListing?
     private var hasSeenContention = false
+    private var admission: Admission?
+    private(set) var lateReply: LateReply?
 
     /// Returns `nil` if the client's runtime has switched the shortcuts off.
     init?(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, reportsPosition: Bool) {
         guard attempt.client.runtime.usesLockShortcuts else { return nil }
         self.attempt = attempt
+        isCandidate = kind == .latch
         // A hold of another client counts too, because that client may know the same queue by another path.
         mayDeadlock = TaskHolds.current.contains { scope in
             scope.hold.client !== attempt.client || scope.hold.nodes.contains { $0.parent.isSameNode(as: parent) }
@@ -35,12 +44,26 @@ struct LockShortcuts {
         // Candidates of an election can change places, which the local line cannot follow.
         role = needsFullListing || kind == .latch ? nil : .init(isShared: isShared, hasSharedName: kind.isShared)
         shortListing = needsFullListing || isShared || mayDeadlock ? nil : ShortListing()
+        readerListing = kind == .read && !reportsPosition && !mayDeadlock ? ReaderListing(of: attempt.client) : nil
     }
 
     // MARK: - Joining the queue
 
-    /// Returns the session's line for the queue at `parent`, or `nil` if this contender does not join it.
-    func localLine(at parent: String) -> LocalWaiter.SharedLine? { role == nil ? nil : .at(parent, of: attempt.client) }
+    /// Waits until the contender may join the queue at `parent`. A candidate is admitted at once, and so is an
+    /// attempt that must not wait or that may have to report a deadlock.
+    mutating func admit(to parent: String) async throws(ZooKeeperError) {
+        guard !attempt.isTry, !attempt.isImmediate, !mayDeadlock, !isCandidate else { return }
+        admission = await Admission(to: .lock(NodeName(parent)), of: attempt.client, by: attempt.deadline)
+        if admission == nil { throw ZooKeeperError(.cancelled, path: attempt.path) }
+    }
+
+    /// Returns the session's line for the queue at `parent`, or `nil` if this contender does not join it. A reader
+    /// whose listings are short gains nothing from the line, unless it has to wait for a writer of its own session.
+    func localLine(at parent: String) -> LocalWaiter.SharedLine? {
+        guard role != nil else { return nil }
+        let line = LocalWaiter.SharedLine.at(parent, of: attempt.client)
+        return readerListing?.isSupported == true && !line.hasWriter ? nil : line
+    }
 
     /// Whether to send a listing with the create. Behind the first few waiters of its session, a contender usually
     /// learns its place from the local line instead.
@@ -48,8 +71,14 @@ struct LockShortcuts {
         mayDeadlock || line?.count ?? 0 < (role?.isShared == true ? 16 : 2)
     }
 
-    /// How many of the newest children the first listing needs, or `nil` if it needs all.
-    var listingLimit: Int32? { shortListing == nil ? nil : ShortListing.limit }
+    /// Returns the children that the listing beside the create of `prefix` needs, or `nil` if it needs all.
+    mutating func firstScope(beside prefix: String) -> ListingScope? {
+        readerListing?.ownName = NodeName(ofNodeAt: prefix).text
+        return shortListing == nil ? readerListing?.scope : .newest(ShortListing.limit)
+    }
+
+    /// The children that later listings need. A waiter in the local line lists all, because the line shares them.
+    var scope: ListingScope? { waiter == nil ? readerListing?.scope : nil }
 
     /// Calls `submit`, which queues the create request, and joins the local line in the same atomic step.
     mutating func join(_ line: LocalWaiter.SharedLine?, _ submit: () -> Void) {
@@ -57,10 +86,19 @@ struct LockShortcuts {
         waiter = LocalWaiter(on: line, of: attempt.client, as: role, wake: attempt.waker, submit: submit)
     }
 
+    /// Waits for the reply to the create. If the task is cancelled first, the request becomes the ``lateReply``.
+    /// Without a connection it does not, because the caller can then still prevent the request from being sent.
+    mutating func awaitReply(to create: Pending<CreatedNode>) async throws(ZooKeeperError) {
+        guard await !create.arrives(), attempt.client.isConnected else { return }
+        lateReply = LateReply(create: create)
+        throw ZooKeeperError(.cancelled, path: attempt.path).afterWrite()
+    }
+
     /// Records the contender's new node. Returns `true` if `listing` is incomplete, so that the caller must discard it.
     mutating func created(_ node: CreatedNode, listing: Pending<Children>?, on connection: UInt32) async -> Bool {
         guard let name = ContenderName(NodeName(ofNodeAt: node.path).text) else { return false }
         waiter?.named(name, on: connection)
+        guard shortListing != nil else { return false }
         // A failed listing stays with the caller, which gets the error when it reads the names.
         guard let tail = try? await listing?.value(), tail.names.count < tail.stat.numChildren else { return false }
         waiter?.listed(tail.names, areAll: false, on: connection)
@@ -69,7 +107,10 @@ struct LockShortcuts {
     }
 
     /// Records names that contain the contender's node. They serve only to choose which predecessor to watch.
-    mutating func found(_ name: ContenderName, among names: [String]) { shortListing?.read(names, for: name) }
+    mutating func found(_ name: ContenderName, among names: [String]) {
+        shortListing?.read(names, for: name)
+        readerListing?.ownName = name.text
+    }
 
     /// Forgets the contender's node. Returns its local waiter, which leaves the line when the caller drops it.
     @discardableResult
@@ -78,13 +119,20 @@ struct LockShortcuts {
         return waiter.take()
     }
 
+    /// Records that the contender gives up. The session's next attempts wait until the caller drops the result.
+    mutating func abandon() -> Admission? {
+        admission?.abandon()
+        return admission.take()
+    }
+
     // MARK: - Waiting and holding
 
-    /// Records a full listing, which supersedes a short one.
-    mutating func listed(_ names: [String], on connection: UInt32) {
+    /// Records a listing that shows all contenders that can block this one. It supersedes a short listing.
+    mutating func listed(_ children: Children, on connection: UInt32) {
         _ = shortListing?.takePredecessor()
-        if names.count > 1 { hasSeenContention = true }
-        waiter?.listed(names, areAll: true, on: connection)
+        if children.stat.numChildren > 1 { hasSeenContention = true }
+        readerListing?.read(children, on: connection)
+        if readerListing?.isPartial != true { waiter?.listed(children.names, areAll: true, on: connection) }
     }
 
     /// Returns the predecessor to watch: `listed`, which comes from a full listing, or else the short listing's.
@@ -95,7 +143,11 @@ struct LockShortcuts {
 
     /// Records the grant, and returns the notifier with which the holder will tell its successor of the release.
     func granted(_ path: String, isFirst: Bool) -> ReleaseNotifier {
+        let isFirst = isFirst && readerListing?.isPartial != true
         waiter?.granted(isFirst: isFirst)
         return .init(path: path, acl: attempt.acl, waiter: waiter, isFirst: isFirst, isContended: hasSeenContention)
     }
+
+    /// Records that the attempt has succeeded, which makes room for the session's next attempt.
+    func succeeded() { admission?.succeed() }
 }

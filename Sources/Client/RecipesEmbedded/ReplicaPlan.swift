@@ -10,9 +10,9 @@ struct ReplicaPlan: Sendable {
     static let superUser = "embedded"
     static let shortestSecret = 16
 
-    /// A session expires up to one tick late, so the tick is short. The limits that are counted in ticks keep their
-    /// usual durations, because shorter ones would cause elections on slow disks. The limit on connections leaves
-    /// most of the usual 1,024 file descriptors to the application.
+    /// Earlier releases expire a session up to one tick late, so the tick is short. The limits that are counted in
+    /// ticks keep their usual durations, because shorter ones would cause elections on slow disks. The limit on
+    /// connections leaves most of the usual 1,024 file descriptors to the application.
     private static let defaultSettings = [
         "tickTime": "500", "initLimit": "40", "syncLimit": "20", "maxSessionTimeout": "60000", "maxCnxns": "256",
     ]

@@ -63,7 +63,8 @@ public final class EnsembleClock: Clock {
         while !Task.isCancelled {
             // Fetch the signal before reading the time, so that a jump between the two steps is not missed.
             let jump = state.withLock(\.nextJump)
-            let rest = now.duration(to: deadline)
+            // A cancelled `Task.sleep` keeps its memory until it would have ended, so sleep in slices.
+            let rest = min(now.duration(to: deadline), .seconds(1))
             guard rest > .zero else { return }
             await withTaskGroup(of: Void.self) { group in
                 // Both waits throw only when they are cancelled.

@@ -167,6 +167,8 @@ package struct ServerMachine: Sendable {
         pipeline.restart(authenticator.options, now: now)
         pipeline.leadsThrough = role == .leader ? .start : .distantFuture
         forwarder = RequestForwarder()
+        // A leader's snapshot may have replaced the tree since the server last served.
+        reader.forgetTree()
         reader.confirmsPings = role.isPreparing || role.isLearning && leaderRevalidation >= .confirmed
         sessions.beforeLogin = ExtensionBeforeLogin(as: role, leader: leaderRevalidation, isRelayed: isRelayed)
         sessions.become(role, now: now, &pipeline)

@@ -1,7 +1,9 @@
 import ConclaveCore
-import ConclaveReplica
+import ConclaveTree
 import ConclaveWire
 import Testing
+
+@testable import ConclaveReplica
 
 @Suite("Lists of children")
 struct ListingTests {
@@ -48,6 +50,60 @@ struct ListingTests {
             guard case .children(let found, _) = reply.body else { throw MachineHarness.HarnessError.noReply }
             #expect(found.count == children[parent]?.count && Set(found) == children[parent])
         }
+    }
+
+    @Test("A listing without readers has every other child and the caller's own reader, whatever has changed since")
+    func withoutReaders() throws {
+        var server = MachineHarness(ServerOptions().withoutTurnBudget)
+        let client = try server.connect().id
+        var random = SeededRandom(seed: 11)
+        _ = try server.perform(.create("/lock"), on: client)
+        let kinds = ["__READ__0000000001", "__rlock__0000000002", "__WRIT__0000000003", "__READ__000000004", "held"]
+        var children: Set<String> = []
+        for _ in 0..<1_500 {
+            let (id, kind) = (Int.random(in: 0..<20, using: &random), Int.random(in: 0..<5, using: &random))
+            let name = "\(id)-\(kinds[kind])"
+            let path = NodePath("/lock/\(name)")
+            let isNew = children.remove(name) == nil
+            if isNew { children.insert(name) }
+            _ = try server.perform(isNew ? .create(path) : .delete(path: path, version: -1), on: client)
+            guard Bool.random(using: &random) else { continue }
+            let own = "\(Int.random(in: 0..<20, using: &random))-__READ__"
+            let hint = ListingHint.withoutReaders(keeping: Array(own.utf8))
+            let reply = try server.perform(.getChildren2(path: "/lock", watch: false, hint: hint), on: client)
+            guard case .children(let found, let stat) = reply.body else { throw MachineHarness.HarnessError.noReply }
+            let expected = children.filter { $0.hasPrefix(own) || !($0.hasSuffix(kinds[0]) || $0.hasSuffix(kinds[1])) }
+            #expect(found.sorted() == expected.sorted())
+            #expect(stat.numChildren == children.count)
+        }
+    }
+
+    @Test("A listing without readers shows the writer after the tree was exchanged while the server did not serve")
+    func withoutReadersAfterSnapshot() throws {
+        let readers = (10..<30).map { "\($0)-__READ__00000000\($0)" }
+        func filled(with names: [String]) throws -> MachineHarness {
+            var server = MachineHarness(ServerOptions().withoutTurnBudget)
+            let client = try server.connect().id
+            _ = try server.perform(.create("/lock"), on: client)
+            for name in names { _ = try server.perform(.create(NodePath("/lock/\(name)")), on: client) }
+            return server
+        }
+        func listing(of server: inout MachineHarness) throws -> [String] {
+            let request = ClientRequest.getChildren2(path: "/lock", watch: false, hint: .withoutReaders(keeping: []))
+            let client = try server.connect().id
+            guard case .children(let found, _) = try server.perform(request, on: client).body else {
+                throw MachineHarness.HarnessError.noReply
+            }
+            return found
+        }
+        var server = try filled(with: readers + ["writer"])
+        #expect(try listing(of: &server) == ["writer"])
+        // The writer has another slot in this tree, as it may have in a leader's snapshot.
+        let other = try filled(with: ["writer"] + readers).machine.tree
+        server.machine.stopServing(at: server.moment)
+        server.machine.withTree { $0 = other }
+        server.machine.startServing(as: .standalone, at: server.moment)
+        #expect(try listing(of: &server) == ["writer"])
     }
 
     @Test("A short multiRead cannot ask for more than one connection may hold, however often it names a long list")

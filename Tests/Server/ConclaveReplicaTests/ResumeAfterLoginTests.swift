@@ -214,9 +214,11 @@ struct ResumeAfterLoginTests {
     func deadline(resumes: Bool) throws {
         var scene = try Scene()
         let id = try resumes ? scene.resume().id : scene.server.connect().id
-        scene.pass(10_999)
+        // These requests keep the sessions alive beyond the deadline, which they do not move.
+        scene.pass(9_000)
         scene.server.send(.ping, on: scene.owner)
         scene.server.send(.sasl(token: []), on: id)
+        scene.pass(1_999)
         #expect(scene.server.closed.isEmpty)
         #expect(scene.server.machine.nextDeadline == scene.server.now.advanced(byMilliseconds: 1))
         scene.pass(1)

@@ -19,7 +19,7 @@ extension ClientRequest {
         case .getChildren: .getChildren(path: try reader.readPath(), watch: try reader.readBool())
         case .getChildren2:
             .getChildren2(
-                path: try reader.readPath(), watch: try reader.readBool(), newest: NewestChildren.read(from: &reader))
+                path: try reader.readPath(), watch: try reader.readBool(), hint: ListingHint.read(from: &reader))
         case .sync: .sync(path: try reader.readPath())
         case .ping: .ping
         case .check: .check(path: try reader.readPath(), version: try reader.readInt32())

@@ -17,10 +17,10 @@ extension ClientRequest {
         case .exists(let path, let watch), .getData(let path, let watch), .getChildren(let path, let watch):
             writer.writePath(path)
             writer.writeBool(watch)
-        case .getChildren2(let path, let watch, let newest):
+        case .getChildren2(let path, let watch, let hint):
             writer.writePath(path)
             writer.writeBool(watch)
-            if let newest { NewestChildren.encode(newest, into: &writer) }
+            hint?.encode(into: &writer)
         case .delete(let path, let number), .check(let path, let number), .checkWatches(let path, let number),
             .removeWatches(let path, let number), .addWatch(let path, let number):
             writer.writePath(path)

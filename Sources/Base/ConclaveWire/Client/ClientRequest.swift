@@ -13,8 +13,8 @@ package enum ClientRequest: Equatable, Sendable {
     case getACL(path: NodePath)
     case setACL(path: NodePath, acl: [ACL], version: Int32)
     case getChildren(path: NodePath, watch: Bool)
-    /// If `newest` is set, the server may list only that many of the newest children; see ``NewestChildren``.
-    case getChildren2(path: NodePath, watch: Bool, newest: Int32? = nil)
+    /// A hint allows the server to omit some of the children.
+    case getChildren2(path: NodePath, watch: Bool, hint: ListingHint? = nil)
     case sync(path: NodePath)
     case ping
     /// A version check, which servers allow only inside a multi.

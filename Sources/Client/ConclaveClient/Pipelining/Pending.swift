@@ -45,9 +45,16 @@ package struct Pending<Value>: Sendable {
     /// Waits for the result and returns whether the request succeeded. If the task is cancelled first, this returns
     /// `false` without cancelling the request.
     package func succeeds() async -> Bool {
-        // Both errors can be discarded here, because a caller that needs the reason gets it from `value()`.
-        guard (try? await call.outcome.wait()) != nil else { return false }
+        guard await arrives() else { return false }
+        // The error can be discarded here, because a caller that needs the reason gets it from `value()`.
         return (try? await value()) != nil
+    }
+
+    /// Waits until the result is known. If the task is cancelled first, this returns `false` without cancelling the
+    /// request, so that another task can still read the result.
+    package func arrives() async -> Bool {
+        // The wait throws only if the task is cancelled.
+        (try? await call.outcome.wait()) != nil
     }
 
     /// Whether the request has already failed without a reply, for example because the connection was lost.

@@ -92,15 +92,15 @@ package struct Pipeline {
 
     /// Lists a node's children unsorted, because sorting a long list takes longer than fetching it.
     ///
-    /// - Parameter newest: the number of newest children that the caller needs. A Conclave server may then omit older
-    ///   children, which the caller can detect from `numChildren`. The hint is not sent to other servers, because not
-    ///   all of them ignore extra bytes after a request.
-    package mutating func names(below path: String, newest: Int32? = nil) -> Pending<Children> {
-        let newest = newest != nil && driver.state.withLock { $0.machine.confirmsPings } ? newest : nil
+    /// - Parameter scope: the children that the caller needs. A Conclave server may omit the others, which the caller
+    ///   can detect from `numChildren`. The hint is not sent to other servers, because not all of them ignore extra
+    ///   bytes after a request.
+    package mutating func names(below path: String, _ scope: ListingScope? = nil) -> Pending<Children> {
+        let hint = scope != nil && driver.state.withLock { $0.machine.confirmsPings } ? scope?.hint : nil
         return add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
             try driver.unsortedChildren(outcome, path)
         } request: { driver throws(ZooKeeperError) in
-            .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false, newest: newest)
+            .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false, hint: hint)
         }
     }
 
@@ -192,6 +192,21 @@ package struct Pipeline {
         calls[calls.count - 1].interest = interest
         calls[calls.count - 1].call.keep(watch)
         return pending
+    }
+}
+
+/// The part of a lock's children that a listing must contain. The recipes use this type, because they do not import
+/// the wire format.
+package enum ListingScope {
+    case newest(Int32)
+    /// All children that are not readers, and the reader whose name begins with this text.
+    case withoutReaders(keeping: String)
+
+    fileprivate var hint: ListingHint {
+        switch self {
+        case .newest(let count): .newest(count)
+        case .withoutReaders(let prefix): .withoutReaders(keeping: Array(prefix.utf8))
+        }
     }
 }
 

@@ -20,6 +20,8 @@ package protocol ClientRuntime: AnyObject, Sendable {
     func random() -> UInt64
     /// Sleeps until ``now`` reaches `moment`. Throws only if the task is cancelled first.
     func sleep(until moment: Instant) async throws(CancellationError)
+    /// Calls `action` on any thread when ``now`` reaches `moment`. The default implementation sleeps in a task.
+    func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm
     /// The executor for detached tasks, or `nil` for Swift's default executor. Child tasks inherit it.
     var executor: (any TaskExecutor)? { get }
     /// Whether locks use their optimisations. Only the simulator turns them off, to check the plain algorithm.
@@ -72,6 +74,24 @@ extension ClientRuntime {
     package func runtimeForClosing() -> (any ClientRuntime)? { nil }
 
     package var sessionNow: Instant { now }
+
+    package func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm {
+        let task = Task.detached(executorPreference: executor) {
+            // The sleep throws only when the alarm is cancelled.
+            if (try? await self.sleep(until: moment)) != nil { action() }
+        }
+        return Alarm { task.cancel() }
+    }
+
+    /// Starts a task that inherits the caller's task-local values. Waking another thread takes longer than sending a
+    /// request, so the task runs on this thread until it first suspends, where Swift allows that.
+    package func startImmediately<R: Sendable>(_ work: @escaping @Sendable () async -> R) -> Task<R, Never> {
+        if #available(macOS 26, *) {
+            Task.immediate(executorPreference: executor) { await work() }
+        } else {
+            Task(executorPreference: executor) { await work() }
+        }
+    }
 
     package func sleep(for duration: Duration) async throws(CancellationError) {
         try await sleep(until: now.advanced(by: duration))

@@ -51,12 +51,15 @@ package final class SystemRuntime: ClientRuntime {
     static func secret() -> [UInt8] { SystemRandom.bytes(32) }
 
     package func sleep(until moment: Instant) async throws(CancellationError) {
-        do {
-            // Use the continuous clock because, like `now`, it keeps running while the host is suspended.
-            try await Task.sleep(for: moment.duration(since: now), clock: .continuous)
-        } catch {
-            throw CancellationError()
-        }
+        guard !Task.isCancelled else { throw CancellationError() }
+        let end = OneShot<Void>()
+        let alarm = alarm(at: moment) { end.fire(()) }
+        defer { alarm.cancel() }
+        try await end.wait()
+    }
+
+    package func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm {
+        SystemAlarms.shared.set(at: moment, action)
     }
 
     package var executor: (any TaskExecutor)? { nil }

@@ -9,24 +9,28 @@ package final class OpenScopes: Sendable {
     package final class Ticket: Sendable {
         fileprivate let number: UInt64
         fileprivate let scopes: OpenScopes
-        /// The enclosing scope, if scopes are nested.
-        fileprivate let outer: Ticket?
+        private let hasLeft = Atomic(false)
 
         fileprivate init(_ number: UInt64, of scopes: OpenScopes) {
             self.number = number
             self.scopes = scopes
-            outer = Self.innermost
         }
 
-        @TaskLocal fileprivate static var innermost: Ticket?
+        /// The scopes that enclose the current task, outermost first.
+        @TaskLocal fileprivate static var enclosing: [Ticket] = []
 
         /// Runs `body` inside this scope. If `body` closes the session itself, the close does not wait for `body`.
         package func run<R>(_ body: () async throws -> R) async rethrows -> R {
-            try await Self.$innermost.bind(self, during: body)
+            // Drop the ended scopes, or a chain of bodies that start each other as tasks would keep them all.
+            let open = Self.enclosing.filter { !$0.hasLeft.load(ordering: .relaxed) }
+            return try await Self.$enclosing.bind(open + [self], during: body)
         }
 
         /// Marks the scope as ended.
-        package func leave() { scopes.leave(number) }
+        package func leave() {
+            hasLeft.store(true, ordering: .relaxed)
+            scopes.leave(number)
+        }
     }
 
     private struct State {
@@ -81,8 +85,8 @@ package final class OpenScopes: Sendable {
         // If cancelling the bodies also cancels this task, then this task is a body or a child task of a body. Stop
         // waiting for its enclosing scopes, which would deadlock. An unstructured task started by a body is not
         // cancelled, and does wait. The wait throws only on cancellation.
-        if let innermost = Ticket.innermost, (try? await drained.wait()) == nil {
-            for ticket in sequence(first: innermost, next: \.outer) where ticket.scopes === self { ticket.leave() }
+        if !Ticket.enclosing.isEmpty, (try? await drained.wait()) == nil {
+            for ticket in Ticket.enclosing where ticket.scopes === self { ticket.leave() }
         }
         await drained.outcome()
         timer.cancel()

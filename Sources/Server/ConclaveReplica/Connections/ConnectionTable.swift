@@ -501,7 +501,10 @@ struct ConnectionTable: Sendable {
     mutating func pause(_ slot: Int, readsAhead: Bool = false) {
         slots[slot].isHeld = true
         setReading(readsAhead, slot)
-        if !exchange(&slots[slot].isQueuedForResume, with: true) { paused.append(slots[slot].id) }
+        guard !exchange(&slots[slot].isQueuedForResume, with: true) else { return }
+        // Closed connections would otherwise pile up here for as long as nothing is committed.
+        while let oldest = paused.first, slotOfID[oldest] == nil { _ = paused.popFirst() }
+        paused.append(slots[slot].id)
     }
 
     mutating func resume(_ slot: Int) {

@@ -5,7 +5,7 @@ import ConclaveTree
 ///
 /// A sweep begins once per check interval, and lasts until it has visited every candidate. Each slice waits until the
 /// previous one is committed, so a client's write never queues behind more than one slice. A slice grows with the
-/// number of transactions that clients have made since the previous one, so that the sweep outruns them on any disk.
+/// number of transactions that clients have made since the previous one, so that it keeps up on slow disks too.
 ///
 /// An operator's limit spreads the deletions evenly over time, however short the check interval is.
 /// Source: ClientProtocol.md, section 11.3, and Apache ZooKeeper's `ContainerManager`.

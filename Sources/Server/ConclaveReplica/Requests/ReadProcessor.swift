@@ -10,6 +10,7 @@ struct ReadProcessor: Sendable {
     var confirmsPings = true
     private let options: ServerOptions
     private var childLists: ChildListCache
+    private var nonReaders = NonReaderIndex()
     private var notifications = WatchNotifications()
 
     init(_ options: ServerOptions) {
@@ -17,8 +18,11 @@ struct ReadProcessor: Sendable {
         childLists = ChildListCache(limitBytes: options.childListCacheBytes)
     }
 
-    /// Clears the cache of child lists after the tree has been replaced.
-    mutating func forgetTree() { childLists = ChildListCache(limitBytes: options.childListCacheBytes) }
+    /// Clears the caches of child lists after the tree has been replaced.
+    mutating func forgetTree() {
+        childLists = ChildListCache(limitBytes: options.childListCacheBytes)
+        nonReaders = NonReaderIndex()
+    }
 
     mutating func read(_ request: Request, _ body: ByteReader, in tree: DataTree, _ connections: inout ConnectionTable)
     {
@@ -82,18 +86,30 @@ struct ReadProcessor: Sendable {
             let confirms = operation == .exists && confirmsPings && PingConfirmation.asks(body.bytes[asked.path])
             return connections.reply(to: request, .noNode) { if confirms { PingConfirmation.encode(into: &$0) } }
         }
-        let newest = operation == .getChildren2 ? NewestChildren.read(from: &rest) : nil
-        if newest != nil { connections.budget.spend(tree.childCount(of: node) * TurnBudget.child / 4) }
         let start = connections.beginReply(to: request)
         if operation == .getData {
             tree.writeData(of: node, into: &connections[output: request])
-        } else if let newest {
-            tree.writeChildNames(of: node, newest: Int(newest), into: &connections[output: request])
+        } else if operation == .getChildren2, let hint = ListingHint.read(from: &rest) {
+            let visited = write(childrenOf: node, hint, in: tree, into: &connections[output: request])
+            connections.budget.spend(visited * TurnBudget.child / 4)
         } else if operation != .exists {
             childLists.write(childrenOf: node, in: tree, into: &connections[output: request])
         }
         if operation != .getChildren { connections[output: request].writeStat(tree.stat(of: node)) }
         connections.endReply(to: request, start)
+    }
+
+    /// Writes the names that a hint asks for, and returns how many children were visited to find them.
+    private mutating func write(
+        childrenOf node: NodeIndex, _ hint: ListingHint, in tree: DataTree, into output: inout ByteWriter
+    ) -> Int {
+        switch hint {
+        case .newest(let count):
+            tree.writeChildNames(of: node, newest: Int(count), into: &output)
+            return tree.childCount(of: node)
+        case .withoutReaders(let prefix):
+            return nonReaders.write(childrenOf: node, keeping: prefix, in: tree, into: &output)
+        }
     }
 
     private mutating func read(

@@ -41,7 +41,7 @@ struct PipelineTests {
                 as [(Int32, Set<String>)]
             {
                 var pipeline = Pipeline(client)
-                let listing = pipeline.names(below: live.path, newest: count)
+                let listing = pipeline.names(below: live.path, .newest(count))
                 await pipeline.send()
                 let children = try await listing.value()
                 #expect(Set(children.names) == (client.confirmsPings ? expected : all))

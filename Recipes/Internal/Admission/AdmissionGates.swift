@@ -1,0 +1,79 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import Synchronization
+
+/// Drives one session's ``AdmissionControl`` for each path that has calls in progress, and wakes the admitted calls.
+final class AdmissionGates: SessionLocal {
+    typealias Control = AdmissionControl<OneShot<Void>>
+
+    /// Identifies the calls that compete with each other. A queue's takes must never wait behind its puts, because the
+    /// puts may be waiting for room, and the same holds the other way round.
+    enum Key: Hashable {
+        case lock(NodeName)
+        case put(NodeName)
+        case take(NodeName)
+
+        var path: NodeName {
+            switch self {
+            case .lock(let path), .put(let path), .take(let path): path
+            }
+        }
+    }
+
+    private struct Gate {
+        var control = Control()
+        /// Whether an alarm will examine the held-back calls again when the overload may have ended.
+        var hasAlarm = false
+    }
+
+    private let gates = Mutex<[Key: Gate]>([:])
+
+    /// The number of paths that have calls in progress.
+    var count: Int { gates.withLock { $0.count } }
+
+    /// Waits until the call is admitted. Returns `false` if the task is cancelled first.
+    func enter(_ call: Control.Call, at key: Key, on runtime: any ClientRuntime) async -> Bool {
+        let place = change(key, on: runtime) { control, now -> (number: Int, turn: OneShot<Void>)? in
+            if control.admit(now: now) { return nil }
+            let turn = OneShot<Void>()
+            return (control.enqueue(call, turn), turn)
+        }
+        // The wait throws only when the task is cancelled.
+        guard let place, (try? await place.turn.wait()) == nil else { return true }
+        change(key, on: runtime) { control, now in
+            if !control.withdraw(place.number, now: now) { control.ended() }
+        }
+        return false
+    }
+
+    /// Passes an event to the control for `key`, and then admits as many calls as have room.
+    func change<R: Sendable>(
+        _ key: Key, on runtime: any ClientRuntime, _ event: (inout Control, _ now: Instant) -> R
+    ) -> R {
+        update(key, on: runtime) { gate, now in event(&gate.control, now) }
+    }
+
+    private func update<R: Sendable>(_ key: Key, on runtime: any ClientRuntime, _ event: (inout Gate, Instant) -> R)
+        -> R
+    {
+        let now = runtime.now
+        let (result, admitted, recheck) = gates.withLock { gates -> (R, [OneShot<Void>], Instant?) in
+            var gate = gates.removeValue(forKey: key) ?? Gate()
+            defer { if !gate.control.isIdle { gates[key] = gate } }
+            let result = event(&gate, now)
+            var admitted: [OneShot<Void>] = []
+            while let turn = gate.control.admitNext(now: now) { admitted.append(turn) }
+            guard gate.control.waitingCount > 0, !gate.hasAlarm, let end = gate.control.overloadEnd(now: now) else {
+                return (result, admitted, nil)
+            }
+            gate.hasAlarm = true
+            return (result, admitted, end)
+        }
+        for turn in admitted { turn.fire(()) }
+        if let recheck {
+            _ = runtime.alarm(at: recheck) { self.update(key, on: runtime) { gate, _ in gate.hasAlarm = false } }
+        }
+        return result
+    }
+}

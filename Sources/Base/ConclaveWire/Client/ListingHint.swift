@@ -1,0 +1,63 @@
+import ConclaveCore
+
+/// An extension of `getChildren2` that lets a server omit children which a lock's contender does not need, so that
+/// joining a long queue costs no more than joining a short one.
+///
+/// ```
+/// path | watch | int 0x4E455753 ("NEWS") | int count
+/// path | watch | int 0x4E4F5244 ("NORD") | buffer prefix
+/// ```
+///
+/// The client can detect omissions from `numChildren` in the reply. A server that does not know a hint ignores its
+/// bytes and lists all children, as Apache ZooKeeper does.
+package enum ListingHint: Hashable, Sendable {
+    /// The reply lists at most this many children, and every omitted child is older than every listed child.
+    case newest(Int32)
+    /// The reply omits the readers of a read/write lock, except for the newest reader whose name begins with the
+    /// prefix. An empty prefix keeps no reader.
+    case withoutReaders(keeping: [UInt8])
+
+    private static let newestMark: Int32 = 0x4E45_5753
+    private static let withoutReadersMark: Int32 = 0x4E4F_5244
+    /// The texts that precede the sequence number in a reader's name. The first is Curator's, and the second kazoo's.
+    private static let readerMarks = [Array("__READ__".utf8), Array("__rlock__".utf8)]
+
+    /// Returns whether ``withoutReaders(keeping:)`` omits this name, which must end in a reader's mark and ten digits.
+    package static func isReader(_ name: ArraySlice<UInt8>) -> Bool {
+        let start = name.dropLast(10)
+        return name.suffix(10).allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+            && readerMarks.contains { start.suffix($0.count).elementsEqual($0) }
+    }
+
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .newest(let count):
+            writer.writeInt32(Self.newestMark)
+            writer.writeInt32(count)
+        case .withoutReaders(let prefix):
+            writer.writeInt32(Self.withoutReadersMark)
+            writer.writeBuffer(prefix[...])
+        }
+    }
+
+    /// Reads the hint that follows the path and the watch flag. If the rest of the request is not exactly one hint,
+    /// this returns `nil` and consumes nothing.
+    package static func read(from reader: inout ByteReader) -> ListingHint? {
+        guard reader.remaining >= 8 else { return nil }
+        var rest = reader
+        let hint: ListingHint
+        // Bytes that cannot be decoded are not a hint, and are ignored like any other bytes after a request.
+        switch try? rest.readInt32() {
+        case newestMark:
+            guard let count = try? rest.readInt32(), count > 0 else { return nil }
+            hint = .newest(count)
+        case withoutReadersMark:
+            guard let prefix = try? rest.readBuffer() else { return nil }
+            hint = .withoutReaders(keeping: prefix)
+        default: return nil
+        }
+        guard rest.remaining == 0 else { return nil }
+        reader = rest
+        return hint
+    }
+}

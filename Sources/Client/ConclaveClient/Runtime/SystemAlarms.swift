@@ -35,7 +35,8 @@ final class SystemAlarms: Sendable {
             state.wakeTime = min(moment, SystemClock.now().advanced(by: Self.longestSleep))
             return (token, state.wakeTime)
         }
-        if let wakeTime { Task.detached { await self.run(wakingAt: wakeTime) } }
+        // With an ordinary priority the task would queue behind an overload's backlog, which timeouts have to end.
+        if let wakeTime { Task.detached(priority: .high) { await self.run(wakingAt: wakeTime) } }
         // The action is released outside the mutex, because releasing what it has captured may cancel another timer.
         return Alarm { _ = self.state.withLock { $0.timers.cancel(token) } }
     }

@@ -214,11 +214,14 @@ struct ResumeAfterLoginTests {
     func deadline(resumes: Bool) throws {
         var scene = try Scene()
         let id = try resumes ? scene.resume().id : scene.server.connect().id
-        // These requests keep the sessions alive beyond the deadline, which they do not move.
+        // The ping keeps the owner's session alive beyond the deadline, which the login's first step does not move.
         scene.pass(9_000)
         scene.server.send(.ping, on: scene.owner)
         scene.server.send(.sasl(token: []), on: id)
+        #expect(scene.server.closed.isEmpty)
         scene.pass(1_999)
+        // Nothing has extended a new session, so it has expired on time and has closed its connection earlier.
+        guard resumes else { return #expect(Array(scene.server.closed.keys) == [id]) }
         #expect(scene.server.closed.isEmpty)
         #expect(scene.server.machine.nextDeadline == scene.server.now.advanced(byMilliseconds: 1))
         scene.pass(1)

@@ -28,7 +28,7 @@ struct DataDirectory: Sendable {
         hasHostedMember = stored.exists
         hasJoinedEnsemble = stored.hasJoinedEnsemble
         // The other members still count on this replica's vote, so a shorter list must not turn it into a client.
-        if plan.server == nil, hasHostedMember, hasJoinedEnsemble { throw stored.changeRefusal }
+        if plan.server == nil, hasHostedMember, hasJoinedEnsemble, !stored.isDataMoved { throw stored.changeRefusal }
 
         sessionFile = plan.client.sessionFile
         guard sessionFile == nil else { return }

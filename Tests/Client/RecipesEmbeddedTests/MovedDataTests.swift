@@ -1,0 +1,45 @@
+import Foundation
+import RecipesEmbedded
+import TestLanes
+import Testing
+
+@Suite("An embedded member whose data has moved to a dedicated server", .live)
+struct MovedDataTests {
+    /// What remains in the data directory after the move.
+    enum Remainder: CaseIterable {
+        case allButTheFolder
+        case emptyFolder
+        /// Release a745ac62 writes no `conclave.epoch`.
+        case filesOfEarlierRelease
+    }
+
+    @Test("A member refuses to start after the move, and resumes when its data is back", arguments: Remainder.allCases)
+    func rollback(remainder: Remainder) async throws {
+        try await Replicas.run { replicas in
+            try await replicas.startAll()
+            let before = try await DistributedLock(try #require(replicas.clients[0]), at: "/lock").withLock { $0.token }
+            await replicas.stopAll()
+            let files = FileManager.default
+            for index in 0..<3 {
+                let directory = replicas.directory(index)
+                let (folder, moved) = (directory + "/version-2", directory + "-moved")
+                try files.moveItem(atPath: folder, toPath: moved)
+                switch remainder {
+                case .allButTheFolder: break
+                case .emptyFolder: try files.createDirectory(atPath: folder, withIntermediateDirectories: false)
+                case .filesOfEarlierRelease: try files.removeItem(atPath: directory + "/conclave.epoch")
+                }
+                // The second attempt shows that a refused start leaves nothing behind that would admit the next one.
+                for _ in 0..<2 {
+                    let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(index) }
+                    #expect(error?.code == .badConfiguration && error?.message.contains("To go back") == true)
+                }
+                if remainder == .emptyFolder { try files.removeItem(atPath: folder) }
+                try files.moveItem(atPath: moved, toPath: folder)
+            }
+            try await replicas.startAll()
+            let after = try await DistributedLock(try #require(replicas.clients[0]), at: "/lock").withLock { $0.token }
+            #expect(after > before)
+        }
+    }
+}

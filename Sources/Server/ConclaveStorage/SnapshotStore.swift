@@ -186,7 +186,10 @@ package struct SnapshotStore<D: Disk> {
     ) throws(StorageError) -> SnapshotCheck<D> {
         guard var writer = writer.take() else { throw StorageError(.misuse, "no snapshot was begun") }
         let recorded = options.writesDigest ? digest.map { SnapshotDigest(zxid: $0.zxid, digest: $0.digest) } : nil
-        try writer.seal(digest: recorded, &volume)
+        do { try writer.seal(digest: recorded, &volume) } catch {
+            writer.closeFiles(&volume)
+            throw error
+        }
         return try SnapshotCheck(writer, limit: options.maximumEntryBytes, &volume)
     }
 

@@ -103,6 +103,8 @@ final class StorageWorker: Sendable {
             performer.closeFiles()
             return .stopped
         } catch {
+            // The process may live on and start another server, as an embedded replica does.
+            performer.closeFiles()
             return .failed(error)
         }
     }

@@ -56,7 +56,10 @@ struct ConfirmedMark<D: Disk> {
             return ConfirmedMark(file: try volume.openForWriting(path), zxid: zxid)
         }
         var mark = ConfirmedMark(file: try volume.openForWriting(path), zxid: zxid)
-        try mark.set(zxid, &volume)
+        do { try mark.set(zxid, &volume) } catch {
+            mark.close(&volume)
+            throw error
+        }
         return mark
     }
 

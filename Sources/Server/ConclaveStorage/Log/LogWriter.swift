@@ -94,11 +94,13 @@ struct LogWriter<D: Disk> {
         current = nil
     }
 
-    private func begin(
+    private mutating func begin(
         _ zxid: Zxid, _ byteCount: Int, _ volume: inout Volume<D>
     ) throws(StorageError) -> Open {
         let file = try volume.create(directory.logPath(zxid))
         var open = Open(file: file, position: 0, reserved: 0)
+        // Record the file now, so that `closeFiles` finds it if a write fails.
+        current = open
         let first = min(byteCount, LogFormat.maximumUnsyncedBytes)
         try reserve(Int64(LogFormat.headerBytes + first), &open, &volume)
         let header = LogFormat.header

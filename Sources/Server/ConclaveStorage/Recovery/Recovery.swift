@@ -120,7 +120,10 @@ package struct Recovery<D: Disk> {
             let found = try recover(&self)
             hasOpened = true
             return (Store(parts, damagedServer: damagedServer), found)
-        } catch { throw latch.record(error) }
+        } catch {
+            parts.closeMark()
+            throw latch.record(error)
+        }
     }
 
     // MARK: Members and the operator's decisions

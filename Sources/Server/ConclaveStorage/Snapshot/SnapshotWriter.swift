@@ -26,7 +26,10 @@ struct SnapshotWriter<D: Disk> {
         file = try volume.create(temporaryPath)
         var header = ByteWriter(capacity: SnapshotCodec.headerBytes)
         SnapshotCodec.writeHeader(into: &header)
-        try write(header.bytes.span, &volume)
+        do { try write(header.bytes.span, &volume) } catch {
+            closeFiles(&volume)
+            throw error
+        }
     }
 
     /// Appends encoded sessions, access control lists or nodes.

@@ -79,7 +79,8 @@ public final class ZooKeeperClient: Sendable {
     ///
     /// - Parameters:
     ///   - servers: a connect string, `host:port,host:port/chroot`. Ports default to 2181, IPv6 addresses go in
-    ///     brackets, and host names are resolved again for every attempt.
+    ///     brackets, and host names are resolved again for every attempt. If a lookup fails, the client tries the
+    ///     addresses that the name had before.
     ///   - options: the session's timeouts, credentials and limits.
     /// - Throws: `unreachable` if no server granted a session in time, `sessionExpired` if the session to resume has
     ///   expired, `authenticationFailed`, `badArguments` or `cancelled`. A failed call needs no cleanup.

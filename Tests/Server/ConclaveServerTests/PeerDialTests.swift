@@ -10,16 +10,20 @@ import Testing
 struct PeerDialTests {
     /// Which port answered first; `nil` if none.
     private func dial(
-        _ ports: [UInt16], allowing isAllowed: @escaping @Sendable (UInt16) -> Bool = { _ in true }
+        _ ports: [UInt16], of host: String = "127.0.0.1", resolver: FallbackResolver = .shared,
+        fallbacks: Heard<String> = Heard(), allowing isAllowed: @escaping @Sendable (UInt16) -> Bool = { _ in true }
     ) async throws -> UInt16? {
         let loop = try EventLoop(name: "dial")
         let found: UInt16? = try await awaitCallback { finish in
             loop.submit {
-                PeerDial(loop: loop, timeoutMilliseconds: 60_000, isAllowed: { isAllowed($0.port) }) { outcome in
+                PeerDial(
+                    loop: loop, timeoutMilliseconds: 60_000, resolver: resolver, isAllowed: { isAllowed($0.port) },
+                    onFallback: { fallbacks.put($0.host + " " + $1.host) }
+                ) { outcome in
                     let found = try? outcome.get()
                     found?.socket.close()
                     finish(found?.address.port)
-                }.start(ports.map { ("127.0.0.1", Int($0)) })
+                }.start(ports.map { (host, Int($0)) })
             }
         }
         loop.shutdown()
@@ -47,6 +51,23 @@ struct PeerDialTests {
         let port = try #require(listener.localAddress).port
         #expect(try await dial([silent, port]) == port)
         #expect(try await dial([port, silent]) == port)
+    }
+
+    @Test("A server whose name no longer resolves is reached at its earlier address, on any port, with a warning")
+    func earlierAddress() async throws {
+        let listeners = try (0..<2).map { _ in try Socket.listen(on: .loopback(port: 0)) }
+        defer { for listener in listeners { listener.close() } }
+        let ports = try listeners.map { try #require($0.localAddress).port }
+        let (isDown, fallbacks) = (OneShot<Void>(), Heard<String>())
+        let resolver = FallbackResolver { host, port, finish in
+            finish(
+                isDown.value == nil ? .success([.loopback(port: port)]) : .failure(.init(host: host, message: "down")))
+        }
+        #expect(try await dial([ports[0]], of: "known", resolver: resolver, fallbacks: fallbacks) == ports[0])
+        isDown.fire(())
+        #expect(try await dial([ports[1]], of: "known", resolver: resolver, fallbacks: fallbacks) == ports[1])
+        #expect(try await dial([ports[1]], of: "unknown", resolver: resolver, fallbacks: fallbacks) == nil)
+        #expect(fallbacks.values == ["known 127.0.0.1"])
     }
 
     @Test("Where every address refuses, or none may be dialled, the answer comes at once")

@@ -35,6 +35,8 @@ extension ClientEvent.Kind {
     public static let connecting = Self(rawValue: "connecting")
     /// A server was unreachable or did not grant a session. The client keeps trying.
     public static let attemptFailed = Self(rawValue: "attemptFailed")
+    /// A server's name cannot be resolved, so the client tries the addresses that the name had before.
+    public static let lookupFailed = Self(rawValue: "lookupFailed")
     /// The session has been established for the first time.
     public static let connected = Self(rawValue: "connected")
     /// The session has been resumed on a new connection.
@@ -64,7 +66,7 @@ extension ClientEvent {
     public var level: EventLevel {
         switch kind {
         case .connecting: .debug
-        case .connectionLost, .readOnly, .holdLapsed, .timeoutChanged: .warning
+        case .connectionLost, .readOnly, .holdLapsed, .timeoutChanged, .lookupFailed: .warning
         case .expired, .authenticationFailed, .unreachable: .error
         default: .info
         }
@@ -80,6 +82,7 @@ extension ClientEvent: CustomStringConvertible {
             switch kind {
             case .connecting: "connecting to \(server)"
             case .attemptFailed: "could not establish a session with \(server)"
+            case .lookupFailed: "using the last known address of \(server), because its name cannot be resolved"
             case .connected: "connected to \(server), \(session)"
             case .reconnected: "connected to \(server) again, \(session)"
             case .timeoutChanged: "\(server) has changed the session timeout"

@@ -56,7 +56,8 @@ extension ServerEvent.Kind {
     public static let serving = Self(rawValue: "serving")
     /// The server has been stopped. This is the last event.
     public static let stopped = Self(rawValue: "stopped")
-    /// The server has stopped because of a disk failure. This is the last event.
+    /// The server has stopped because of a disk failure. This is the last event, except in an embedded ensemble, which
+    /// starts the server again.
     public static let failed = Self(rawValue: "failed")
     /// The server's files are corrupt or missing. It does not vote until it has restored its data from the other
     /// servers.

@@ -174,6 +174,13 @@ extension SessionDriver {
         handle { $0.resolutionFailed(attempt, reason: reason, now: self.runtime.turn) }
     }
 
+    /// Warns that a lookup has failed, and that the session tries the addresses which the name had before.
+    func usesEarlierAddresses(of host: HostAddress, after failure: Resolver.Failure) {
+        let event = ClientEvent(.lookupFailed, server: host.description, reason: failure.message)
+        reporter.dispatcher?.tell(event)
+        reporter.warn(of: event, foundNoServer: false)
+    }
+
     package func opened(_ link: UInt32, _ connection: any ClientConnection) {
         state.withLock { $0.opened(link, connection) }
         handle { $0.connected(link, now: self.runtime.turn) }

@@ -14,6 +14,8 @@ import Synchronization
 package final class SessionDriver: Sendable {
     package let runtime: any ClientRuntime
     let chroot: Chroot
+    /// The servers of the connect string.
+    let hosts: [HostAddress]
     /// The TLS configuration, or `nil` for plaintext connections.
     let tls: TLSSource?
     let kerberos: KerberosLogin?
@@ -57,7 +59,7 @@ package final class SessionDriver: Sendable {
         hasIdentity = Atomic(!options.credentials.isEmpty || tls?.context.certificate != nil)
         reporter = EventReporter(options, on: runtime)
         session.recordsEvents = reporter.isListening
-        chroot = servers.chroot
+        (chroot, hosts) = (servers.chroot, servers.hosts)
         hasRequestTimeout = session.requestTimeoutMilliseconds != nil
         let machine = SessionMachine(session, servers: servers, seed: runtime.random())
         state = Mutex(DriverState(machine))

@@ -6,14 +6,16 @@ import ConclaveTransport
 /// The production runtime of one session, with the system's clocks, randomness, tasks and sockets.
 package final class SystemRuntime: ClientRuntime {
     let loop: EventLoop
-    // SAFETY: This property is used only on the event loop. The resolver's callbacks switch to the loop before they use
-    // it.
+    private let resolver: FallbackResolver
+    // SAFETY: This property is used only on the event loop.
     nonisolated(unsafe) private let state = LoopState()
 
     private final class LoopState {
         /// The addresses from the most recent name lookup.
         var addresses: [SocketAddress] = []
         var host = ""
+        /// The hosts whose failed lookup has been reported, and that have not been resolved since.
+        var unresolved: Set<HostAddress> = []
         var connector: (link: UInt32, connector: ConnectionAttempt)?
         var link: SocketLink?
         /// The address and host name of the most recent connection attempt.
@@ -26,13 +28,13 @@ package final class SystemRuntime: ClientRuntime {
         var timerAt = Instant.distantFuture
     }
 
-    init(loop: EventLoop) { self.loop = loop }
+    init(loop: EventLoop, resolver: FallbackResolver = .shared) { (self.loop, self.resolver) = (loop, resolver) }
 
     /// Creates a runtime on the event loop that all clients in the process share.
     package convenience init() throws(ZooKeeperError) { self.init(loop: try ClientLoop.shared()) }
 
     /// Returns a new runtime for another session on the same event loop.
-    package func sibling() -> SystemRuntime { SystemRuntime(loop: loop) }
+    package func sibling() -> SystemRuntime { SystemRuntime(loop: loop, resolver: resolver) }
 
     // MARK: On any thread
 
@@ -73,18 +75,32 @@ package final class SystemRuntime: ClientRuntime {
     package var turn: Instant { loop.now }
 
     package func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
-        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
-            self.loop.submit {
-                switch result {
-                case .success(let addresses):
-                    // The result of an outdated lookup must not replace the address list that is in use.
-                    if driver.isResolving(attempt) { (self.state.addresses, self.state.host) = (addresses, host.host) }
-                    driver.resolved(attempt, addresses: addresses.count)
-                case .failure(let failure): driver.resolutionFailed(attempt, reason: failure.description)
+        resolver.resolve(host: host.host, port: host.port, on: loop) { [self] answer in
+            // The result of an outdated lookup must not replace the address list that is in use.
+            guard driver.isResolving(attempt) else { return }
+            if let failure = answer.failure {
+                guard !answer.addresses.isEmpty else {
+                    return driver.resolutionFailed(attempt, reason: failure.description)
                 }
+                if state.unresolved.insert(host).inserted { driver.usesEarlierAddresses(of: host, after: failure) }
+            } else {
+                state.unresolved.remove(host)
             }
+            (state.addresses, state.host) = (answer.addresses, host.host)
+            driver.resolved(attempt, addresses: answer.addresses.count)
         }
     }
+
+    /// Looks up the other servers' names, so that the session can fail over even if the name service is down by then.
+    private func refreshNames(of driver: SessionDriver) {
+        for host in driver.hosts.prefix(Self.refreshedNames) {
+            resolver.refresh(host: host.host, unlessAskedWithinMilliseconds: Self.nameRefreshMilliseconds)
+        }
+    }
+
+    /// The limit on names that are looked up in advance, because each lookup needs a thread.
+    private static let refreshedNames = 16
+    private static let nameRefreshMilliseconds: Int64 = 10_000
 
     package func connect(_ link: UInt32, address: Int, for driver: SessionDriver) {
         // The timeout here is generous, because the session machine enforces its own, shorter deadline.
@@ -111,6 +127,7 @@ package final class SystemRuntime: ClientRuntime {
         }
         state.link = link
         driver.opened(number, socket)
+        refreshNames(of: driver)
     }
 
     package func disconnect(_ number: UInt32) {
@@ -125,18 +142,13 @@ package final class SystemRuntime: ClientRuntime {
     }
 
     package func probe(_ host: HostAddress, for driver: SessionDriver) {
-        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
-            self.loop.submit {
-                guard case .success(let addresses) = result, let address = addresses.first else {
-                    return driver.probed(host, hasQuorum: false)
-                }
-                self.state.prober?.cancel()
-                self.state.prober = Prober(loop: self.loop, address: address, host: host.host, tls: driver.tls) {
-                    outcome in
-                    self.state.prober = nil
-                    guard case .answered(let hasQuorum) = outcome else { return driver.probed(host, hasQuorum: false) }
-                    driver.probed(host, hasQuorum: hasQuorum)
-                }
+        resolver.resolve(host: host.host, port: host.port, on: loop) { [self] answer in
+            guard let address = answer.addresses.first else { return driver.probed(host, hasQuorum: false) }
+            state.prober?.cancel()
+            state.prober = Prober(loop: loop, address: address, host: host.host, tls: driver.tls) { outcome in
+                self.state.prober = nil
+                guard case .answered(let hasQuorum) = outcome else { return driver.probed(host, hasQuorum: false) }
+                driver.probed(host, hasQuorum: hasQuorum)
             }
         }
     }
@@ -144,11 +156,10 @@ package final class SystemRuntime: ClientRuntime {
     package func check(_ id: UInt32, _ host: HostAddress?, for driver: SessionDriver) {
         guard let (present, name) = state.present else { return }
         guard let host else { return check(id, present, name, countsClose: true, for: driver) }
-        Resolver.resolveInBackground(host: host.host, port: host.port) { result in
-            // Treat a name that cannot be resolved like a server that does not respond.
-            let others = ((try? result.get()) ?? []).filter { $0 != present }.prefix(Self.checkedAddresses)
-            self.loop.submit {
-                for address in others { self.check(id, address, host.host, countsClose: false, for: driver) }
+        resolver.resolve(host: host.host, port: host.port, on: loop) { [self] answer in
+            // A name without addresses counts as a server that does not respond.
+            for address in answer.addresses.filter({ $0 != present }).prefix(Self.checkedAddresses) {
+                check(id, address, host.host, countsClose: false, for: driver)
             }
         }
     }

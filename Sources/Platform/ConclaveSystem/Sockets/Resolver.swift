@@ -7,6 +7,8 @@ package enum Resolver {
         package let host: String
         package let message: String
         package var description: String { host + ": " + message }
+
+        package init(host: String, message: String) { (self.host, self.message) = (host, message) }
     }
 
     /// Returns a host's TCP addresses in the system's order of preference, without duplicates. A numeric address is

@@ -11,6 +11,8 @@ import ConclaveTransport
 /// An unreachable address can take seconds to fail, so the next address is tried after a short delay, or immediately
 /// after a failure. The object is confined to its event loop, and its callbacks keep it alive until it completes.
 ///
+/// If a name cannot be resolved, the addresses that it had before are tried.
+///
 /// Source: RFC 8305, section 5.
 final class PeerDial {
     typealias Found = (socket: Socket, address: SocketAddress, host: String)
@@ -20,10 +22,15 @@ final class PeerDial {
 
     /// How long a connection attempt runs before the next address is tried in parallel.
     static let headStartMilliseconds: Int64 = 250
+    /// The connect timeout for an address that a name had before. It is short because a name often disappears together
+    /// with its address, and the server cannot dial the peer's new address until this attempt has ended.
+    static let fallbackTimeoutMilliseconds: Int64 = 1_000
 
     private let loop: EventLoop
     private let timeoutMilliseconds: Int64
+    private let resolver: FallbackResolver
     private let isAllowed: (SocketAddress) -> Bool
+    private let onFallback: (Resolver.Failure, SocketAddress) -> Void
     /// The completion handler, or `nil` once it has been called.
     private var completion: ((Result<Found, Failure>) -> Void)?
     /// The number of name lookups that are still running.
@@ -31,6 +38,8 @@ final class PeerDial {
     private var waiting: [SocketAddress] = []
     /// The configured host name from which each address was resolved.
     private var hosts: [SocketAddress: String] = [:]
+    /// The addresses that come from an earlier lookup.
+    private var fallbacks: Set<SocketAddress> = []
     private var underWay: [SocketAddress: Connector] = [:]
     private var timer: TimerToken?
     private var reasons: Set<String> = []
@@ -38,33 +47,39 @@ final class PeerDial {
     /// - Parameters:
     ///   - timeoutMilliseconds: the connect timeout for each address.
     ///   - isAllowed: checked before an address is tried, and again when it has connected.
+    ///   - onFallback: gets the failure of a lookup, and the first of the earlier addresses that are tried instead.
     ///   - completion: gets the connection, or the reasons when no address is left. Never called from within
     ///     ``start(_:)``.
     init(
-        loop: EventLoop, timeoutMilliseconds: Int64, isAllowed: @escaping (SocketAddress) -> Bool,
+        loop: EventLoop, timeoutMilliseconds: Int64, resolver: FallbackResolver = .shared,
+        isAllowed: @escaping (SocketAddress) -> Bool,
+        onFallback: @escaping (Resolver.Failure, SocketAddress) -> Void,
         completion: @escaping (Result<Found, Failure>) -> Void
     ) {
         self.loop = loop
         self.timeoutMilliseconds = timeoutMilliseconds
+        self.resolver = resolver
         self.isAllowed = isAllowed
+        self.onFallback = onFallback
         self.completion = completion
     }
 
     func start(_ hosts: [(host: String, port: Int)]) {
-        let (loop, dial) = (loop, LoopConfined(self, on: loop))
         for (host, port) in hosts {
             guard let port = UInt16(exactly: port) else { continue }
             unresolvedCount += 1
-            Resolver.resolveInBackground(host: host, port: port) { result in
-                loop.submit { dial.withValue { $0.resolved(host, result) } }
-            }
+            resolver.resolve(host: host, port: port, on: loop) { self.resolved(host, $0) }
         }
         if unresolvedCount == 0 { loop.schedule(at: loop.now) { self.tryNext() } }
     }
 
-    private func resolved(_ host: String, _ result: Result<[SocketAddress], Resolver.Failure>) {
-        if case .failure(let failure) = result { reasons.insert("cannot resolve \(failure)") }
-        let found = (try? result.get()) ?? []
+    private func resolved(_ host: String, _ answer: FallbackResolver.Answer) {
+        let found = answer.addresses
+        if let failure = answer.failure {
+            reasons.insert("cannot resolve \(failure)")
+            fallbacks.formUnion(found)
+            if let address = found.first { onFallback(failure, address) }
+        }
         for address in found where hosts[address] == nil { hosts[address] = host }
         unresolvedCount -= 1
         for address in found where underWay[address] == nil && !waiting.contains(address) { waiting.append(address) }
@@ -79,7 +94,8 @@ final class PeerDial {
         while !waiting.isEmpty {
             let address = waiting.removeFirst()
             guard isAllowed(address) else { continue }
-            underWay[address] = Connector.connect(on: loop, to: address, timeoutMilliseconds: timeoutMilliseconds) {
+            let limit = min(timeoutMilliseconds, fallbacks.contains(address) ? Self.fallbackTimeoutMilliseconds : .max)
+            underWay[address] = Connector.connect(on: loop, to: address, timeoutMilliseconds: limit) {
                 self.tried(address, $0)
             }
             timer = loop.schedule(at: loop.now.advanced(byMilliseconds: Self.headStartMilliseconds)) {

@@ -73,6 +73,7 @@ final class PeerNetwork {
     }
 
     func listen(_ socket: Socket, for port: PeerPort) throws(SystemError) {
+        if listeners.isEmpty { scheduleNameRefresh() }
         listeners.append(
             try Listener(
                 loop: loop, socket: socket, reservedCount: DescriptorReserve.current.storage,
@@ -209,8 +210,28 @@ final class PeerNetwork {
 
     private func accept(_ socket: Socket, _ peer: SocketAddress?, _ port: PeerPort) {
         guard !isClosed, links.count < Self.linkLimit else { return socket.close() }
+        // The peer may have started just now, with a new address.
+        refreshNames()
         secure(accepted: socket, peer, port)
     }
+
+    /// Looks up the members' names, each at most once a second. This server may not have to dial a member until that
+    /// member becomes the leader, and needs its current address if the name service is down by then.
+    private func refreshNames() {
+        for address in members().flatMap(\.addresses) {
+            FallbackResolver.shared.refresh(host: address.host, unlessAskedWithinMilliseconds: 1_000)
+        }
+    }
+
+    private func scheduleNameRefresh() {
+        loop.schedule(at: loop.now.advanced(byMilliseconds: Self.nameRefreshMilliseconds)) { [weak self] in
+            guard let self, !isClosed else { return }
+            refreshNames()
+            scheduleNameRefresh()
+        }
+    }
+
+    private static let nameRefreshMilliseconds: Int64 = 30_000
 
     private func dial(_ port: PeerPort, _ server: ServerID, _ addresses: [PeerAddress]) {
         connect(to: addresses.map { ($0.host, $0.port) }, port) { [self] outcome in
@@ -229,6 +250,7 @@ final class PeerNetwork {
         PeerDial(
             loop: loop, timeoutMilliseconds: connectTimeoutMilliseconds,
             isAllowed: { [self] in !isClosed && !severed.contains($0.port) },
+            onFallback: { [self] in complain("trying the last known address of a server", $1, "cannot resolve \($0)") },
             completion: { [self] outcome in
                 switch outcome {
                 case .success(let found): secure(dialled: found, port, completion: completion)

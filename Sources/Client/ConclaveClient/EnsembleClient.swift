@@ -88,6 +88,8 @@ public final class EnsembleClient: SessionSource {
             }
             // Only the first session may resume an existing session.
             state.options.resume = nil
+            // A session that awaits the first quorum does not end until a server has answered or the client is closed.
+            state.options.awaitsFirstQuorum = false
             state.session = session
             if state.isClosed { session.driver.closeInBackground() }
             return session
@@ -104,7 +106,7 @@ public final class EnsembleClient: SessionSource {
     package var latest: ZooKeeperClient? { state.withLock { $0.session } }
 
     /// The option of the same name, which only an embedded ensemble sets.
-    package var isLocalServerServing: (@Sendable () -> Bool)? { state.withLock { $0.options }.isLocalServerServing }
+    package var replica: ReplicaHooks? { state.withLock { $0.options.replica } }
 
     /// Waits until a session is established.
     ///

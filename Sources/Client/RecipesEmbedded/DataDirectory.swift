@@ -16,14 +16,26 @@ struct DataDirectory: Sendable {
     /// The message to log if the session file cannot be used.
     private(set) var warning: String?
 
-    /// Creates and examines the directory on a thread of its own, so that the wait for a stalled disk can be cancelled.
-    static func prepare(for plan: ReplicaPlan) async throws -> DataDirectory {
-        let result = OneShot<Result<DataDirectory, any Error>>()
-        _ = try ThreadHandle(name: "conclave-start") { result.fire(Result { try DataDirectory(plan) }) }
-        return try await result.wait().get()
+    /// Another process holds a lock that this replica needs.
+    private struct InUse: Error { let path: String }
+
+    /// Waits until no other process uses the directory, and then creates and examines it. The file I/O runs on a thread
+    /// of its own, so that the wait for a stalled disk can be cancelled.
+    static func prepare(for plan: ReplicaPlan, waiting wait: inout PredecessorWait) async throws -> DataDirectory {
+        while true {
+            let result = OneShot<Result<DataDirectory, any Error>>()
+            _ = try ThreadHandle(name: "conclave-start") { result.fire(Result { try DataDirectory(plan) }) }
+            do {
+                return try await result.wait().get()
+            } catch let held as InUse {
+                let text = "another process still uses this replica's files; stop it, or give each replica its own"
+                try await wait.pause(for: ZooKeeperError(.storageFailure, path: held.path, message: text))
+            }
+        }
     }
 
-    private init(_ plan: ReplicaPlan) throws(ZooKeeperError) {
+    private init(_ plan: ReplicaPlan) throws {
+        try Self.checkLocks(plan)
         let stored = StoredMemberList(inDataDirectory: plan.dataDirectory)
         hasHostedMember = stored.exists
         hasJoinedEnsemble = stored.hasJoinedEnsemble
@@ -36,17 +48,23 @@ struct DataDirectory: Sendable {
         do {
             var disk = FileDisk(createsPrivateFolders: true)
             if plan.server?.createsDirectories != false { try disk.createDirectory(plan.dataDirectory) }
-            // The first call finds a live replica, and the second finds content that the client would refuse.
-            try LockedFile(path).close()
+            // This finds content that the client would refuse.
             try SessionFile(path, servers: plan.connectString).release()
             sessionFile = path
-        } catch LockedFile.Failure.inUse {
-            throw ZooKeeperError(
-                .storageFailure, path: plan.dataDirectory,
-                message: "another replica is using this data directory; give each replica its own")
         } catch {
             warning =
                 "cannot use \(path) (\(error)); after a crash, this replica's locks stay until its session expires"
+        }
+    }
+
+    /// Throws if the session file or a directory of the server is locked. A process that stops releases its session
+    /// file first and its directories last. Any other error is left to the client or the server, which reports it.
+    private static func checkLocks(_ plan: ReplicaPlan) throws(InUse) {
+        let sessionFile = plan.client.sessionFile ?? plan.dataDirectory + "/" + sessionFileName
+        do { try LockedFile(sessionFile).close() } catch { if error == .inUse { throw InUse(path: sessionFile) } }
+        guard let server = plan.server else { return }
+        for directory in [server.dataDirectory, server.logDirectory] {
+            do { _ = try DirectoryLock(directory) } catch { if case .inUse = error { throw InUse(path: directory) } }
         }
     }
 }

@@ -16,16 +16,21 @@ import ConclaveSystem
 /// ```
 ///
 /// Every replica of the service makes the same call. The body starts as soon as the local server has loaded its data,
-/// and its recipes wait for a quorum. The first quorum needs all members, and later ones need a majority.
+/// and its calls wait for a quorum. The first quorum needs all members, and later ones need a majority. Until the client
+/// has logged in, only a timeout that you have chosen ends that wait.
+///
+/// If the replica's previous process still holds its files or ports, the call first waits for up to 20 seconds.
 ///
 /// When the body ends, the client releases its locks and closes, and then the server stops. If the server's disk
-/// fails, only the server stops: it reports the event `failed`, and the client continues with the other members.
+/// fails, only the server stops: it reports the event `failed`, and the client continues with the other members. The
+/// server is then started again, with pauses that grow from one second to 30.
 /// `docs/library/Embedding.md` explains how to deploy such a service.
 ///
 /// - Parameters:
 ///   - members: the replicas that run a server, in any order, each as `host` or `host:port`. A member uses its port,
 ///     2181 by default, and the next two. List three or five members; the limit is seven.
 ///   - dataDirectory: a directory that belongs to this replica alone and survives restarts. It is created if necessary.
+///     A relative path refers to the working directory at the time of this call.
 ///   - secret: the password with which members and clients authenticate each other. It needs at least 16 characters,
 ///     not counting whitespace at its end, which is ignored. It may be `nil` only if all ports are on loopback.
 ///   - options: this replica's role, its logging hook, and settings for the client and the server.
@@ -33,24 +38,28 @@ import ConclaveSystem
 ///     handles no signal.
 ///   - body: the service, which runs with the caller's actor isolation.
 /// - Throws: what the body throws, except for a cancellation that a signal has caused. Before the body runs, the call
-///   throws `badConfiguration` for invalid arguments or a port in use, `badArguments` for invalid client options, and
-///   `storageFailure` if the data directory cannot be set up or is in use.
+///   throws `badConfiguration` for invalid arguments, a port that stays in use or data that has moved to dedicated
+///   servers, `badArguments` for invalid client options, and `storageFailure` if the data directory cannot be set up or
+///   stays in use.
 public func withEmbeddedEnsemble(
     members: [String], dataDirectory: String, secret: String?, options: EmbeddedEnsembleOptions = .init(),
     stopsOnSignal: Bool = false, _ body: (EnsembleClient) async throws -> Void
 ) async throws {
+    let absolute = { (path: String) in path.isEmpty ? path : FileDisk.absolute(path) }
     let plan = try ReplicaPlan(
-        members: members, dataDirectory: dataDirectory, secret: secret, options: options,
+        members: members, dataDirectory: absolute(dataDirectory), secret: secret,
+        options: options.mappingPaths(absolute),
         hostName: ProcessEnvironment.hostName)
-    let replica = EmbeddedReplica(plan, onEvent: options.onEvent)
+    let replica = EmbeddedReplica(plan, options: options)
     guard stopsOnSignal else { return try await replica.run(body) }
     try await runUntilSignal { try await replica.run(body) }
 }
 
 extension EnsembleClient {
-    /// Whether this replica's own server has caught up and is part of a quorum. Answer your readiness probe with it, so
-    /// that a rollout does not stop the next replica too early.
+    /// Whether this replica's client has logged in, and its own server has caught up and is part of a quorum. Answer
+    /// your readiness probe with it, so that a rollout does not stop the next replica too early.
     ///
-    /// It is always `true` in a replica that runs no server, because stopping such a replica cannot cost the quorum.
-    public var isLocalMemberReady: Bool { isLocalServerServing?() ?? true }
+    /// A replica that runs no server is ready from its first login until a server refuses its secret. The value is
+    /// always `true` for a client that does not come from `withEmbeddedEnsemble`.
+    public var isLocalMemberReady: Bool { replica?.isReady() ?? true }
 }

@@ -24,16 +24,18 @@ public struct EmbeddedEnsembleOptions: Sendable {
     public var alternateSecret: String?
     /// The options of the client that the body gets. A credential for the ensemble's secret is added to them, and
     /// `sessionFile` defaults to a file in the data directory. If `tls` is set, the server's port for clients speaks
-    /// only TLS.
+    /// only TLS. If you change `connectTimeout` from its default, it also limits the wait for the first quorum.
     public var client: ZooKeeperClient.Options
     /// Keys and values of the server's configuration file, such as `["admin.serverPort": "8080"]`; see
     /// `docs/reference/ConfigurationKeys.md`. Unknown keys are refused, and so are keys that the members, the data
     /// directory and the secret already determine.
     public var serverSettings: [String: String]
-    /// Receives the server's events, one at a time and in order. Log them, because they say why a replica is waiting
-    /// and whether its disk has failed. The events of the client go to the `instruments` in ``client``. If
-    /// neither is set, the server's errors go to standard error, together with the client's warnings and errors.
+    /// Receives the server's events and the warnings and errors of the client and its recipes, one at a time and in
+    /// order. Log them, because they say why a replica is waiting and whether its disk has failed. The `instruments` in
+    /// ``client`` get all events of the client. If neither is set, problems go to standard error.
     public var onEvent: (@Sendable (ServerEvent) -> Void)?
+    /// How long the replica waits for the files and ports of its previous process. Only tests change it.
+    var predecessorLimit = PredecessorWait.defaultLimit
 
     /// Creates options. Each parameter sets the property of the same name.
     public init(

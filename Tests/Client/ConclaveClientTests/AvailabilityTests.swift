@@ -22,6 +22,28 @@ struct AvailabilityTests {
         await quorum.stop()
     }
 
+    @Test("A client that awaits the first quorum outlasts its connect timeout, but only until its first session")
+    func firstQuorum() async throws {
+        let (quorum, recorder) = (try await LocalQuorum.start(servers: 1), ClientRecorder())
+        try await quorum.kill(1)
+        var options = ZooKeeperClient.Options(connectTimeout: .milliseconds(20), instruments: recorder)
+        options.awaitsFirstQuorum = true
+        let ensemble = try EnsembleClient(connectingTo: quorum.connectString, options: options)
+        let first = ensemble.session
+        async let root = first.exists("/")
+        // The backoff before the third attempt alone is longer than the connect timeout.
+        await recorder.events.until { $0.count { $0.kind == .attemptFailed } >= 3 || $0.last?.kind == .unreachable }
+        try await quorum.restart(1)
+        #expect(try await root != nil)
+
+        await first.close()
+        try await quorum.kill(1)
+        let error = await #expect(throws: ZooKeeperError.self) { try await ensemble.ready() }
+        #expect(error?.code == .unreachable)
+        await ensemble.close()
+        await quorum.stop()
+    }
+
     @Test("A session timeout that the server changes is one warning with both values", arguments: [30_000, 40_000])
     func changedTimeout(granted: Int32) async throws {
         let (server, recorder) = (try FakeServer(), ClientRecorder())

@@ -34,7 +34,8 @@ struct OptionsTests {
         // Released initialisers keep their signatures.
         options.sessionFile = "/run/shop/session"
         options.pingsOften = true
-        options.isLocalServerServing = { true }
+        options.replica = ReplicaHooks(isReady: { true }, loginEnded: { _ in }, warn: nil)
+        options.awaitsFirstQuorum = true
         let (plain, chosen) = (Mirror(reflecting: Options()), Mirror(reflecting: options))
         #expect(plain.children.count == chosen.children.count)
         for (one, other) in zip(plain.children, chosen.children) {

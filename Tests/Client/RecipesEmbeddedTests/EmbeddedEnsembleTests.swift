@@ -1,7 +1,8 @@
 import Foundation
-import RecipesEmbedded
 import TestLanes
 import Testing
+
+@testable import RecipesEmbedded
 
 @Suite("An embedded ensemble", .live)
 struct EmbeddedEnsembleTests {
@@ -100,7 +101,7 @@ struct EmbeddedEnsembleTests {
     }
 
     @Test(
-        "A member whose storage has failed is told so, and carries on as a client",
+        "A member whose storage has failed carries on as a client, and rejoins by itself after the repair",
         arguments: ["version-2", "conclave.servers"])
     func failedStorage(name: String) async throws {
         try await Replicas.run { replicas in
@@ -108,20 +109,26 @@ struct EmbeddedEnsembleTests {
             let before = try await token(replicas.clients[0])
             await replicas.stop(0)
             let file = URL(filePath: replicas.directory(0) + "/" + name)
-            try FileManager.default.removeItem(at: file)
+            let intact = URL(filePath: replicas.directory(0) + "-intact")
+            try FileManager.default.moveItem(at: file, to: intact)
             try Data().write(to: file)
 
             let client = try await replicas.start(0)
             await replicas.events[0]?.until { $0.contains { $0.kind == .failed } }
             #expect(try await token(client) > before)
             #expect(!client.isLocalMemberReady)
+
+            try FileManager.default.removeItem(at: file)
+            try FileManager.default.moveItem(at: intact, to: file)
+            try await replicas.untilReady()
         }
     }
 
-    @Test("A data directory that is in use or cannot be created, and a port that is in use, are errors")
+    @Test("A data directory that stays in use or cannot be created, and a port that stays in use, are errors")
     func failedStart() async throws {
         try await Replicas.run { replicas in
             try await replicas.start(0)
+            replicas.configure = { $0.predecessorLimit = .milliseconds(100) }
             try Data().write(to: URL(filePath: replicas.directory(1)))
             let cases: [(directory: Int, member: Int, code: ZooKeeperError.Code)] = [
                 (0, 1, .storageFailure), (1, 1, .storageFailure), (2, 0, .badConfiguration),

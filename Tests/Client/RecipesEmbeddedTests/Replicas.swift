@@ -1,14 +1,17 @@
 import ConclaveSystem
-import RecipesEmbedded
 import Synchronization
 import TestLanes
 import Testing
+
+@testable import RecipesEmbedded
 
 /// Three replicas of an embedded ensemble, each running as a task of the test process.
 final class Replicas {
     static let secret = "the-first-secret-of-the-test"
 
     var members: [String]
+    /// Changes the options of the replicas that start from now on.
+    var configure: (inout EmbeddedEnsembleOptions) -> Void = { _ in }
     private(set) var clients: [Int: EnsembleClient] = [:]
     private(set) var events: [Int: Heard<ServerEvent>] = [:]
     private let folder: TemporaryDirectory
@@ -38,16 +41,23 @@ final class Replicas {
     func directory(_ index: Int) -> String { "\(folder.path)/\(index)" }
 
     /// Starts a replica, and returns its client as soon as its body runs.
+    ///
+    /// - Parameter listener: is called with each event of the replica, even before its body runs.
     @discardableResult
     func start(
         _ index: Int, secret: String = Replicas.secret, alternate: String? = nil,
-        role: EmbeddedEnsembleOptions.Role? = nil
+        role: EmbeddedEnsembleOptions.Role? = nil, listener: @escaping @Sendable (ServerEvent) -> Void = { _ in }
     ) async throws -> EnsembleClient {
         let (heard, started) = (Heard<ServerEvent>(), OneShot<Result<EnsembleClient, any Error>>())
-        let options = EmbeddedEnsembleOptions(
+        var options = EmbeddedEnsembleOptions(
             role: role ?? .member(members[index]), alternateSecret: alternate,
-            client: .init(sessionTimeout: .seconds(60), connectTimeout: .seconds(120)), onEvent: { heard.put($0) })
-        let task = Task { [members, path = directory(index)] in
+            client: .init(sessionTimeout: .seconds(60), connectTimeout: .seconds(120)))
+        options.onEvent = { event in
+            heard.put(event)
+            listener(event)
+        }
+        configure(&options)
+        let task = Task { [members, options, path = directory(index)] in
             do {
                 try await withEmbeddedEnsemble(members: members, dataDirectory: path, secret: secret, options: options)
                 {

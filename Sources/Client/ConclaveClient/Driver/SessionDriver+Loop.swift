@@ -88,7 +88,7 @@ extension SessionDriver {
         guard state.machine.hasEvents else { return }
         for event in state.machine.takeEvents(now: runtime.turn) {
             reporter.dispatcher?.tell(event)
-            if reporter.log != nil { deferred.warnings.append((event, foundNoServer)) }
+            if reporter.needsWarnCalls { deferred.warnings.append((event, foundNoServer)) }
         }
     }
 

@@ -7,7 +7,7 @@ extension ZooKeeperClient {
     package var hasInstruments: Bool { driver.instruments != nil }
 
     /// Whether warnings have a destination, which is the case unless the client is silent.
-    package var hearsWarnings: Bool { driver.reporter.isListening }
+    package var hearsWarnings: Bool { driver.reporter.hearsWarnings }
 
     /// Reports an event synchronously. Do not call this while holding a lock, because it runs user code.
     package func tell(_ event: @autoclosure () -> RecipeEvent) { driver.reporter.tell(event()) }

@@ -47,8 +47,10 @@ extension ZooKeeperClient {
         public var holdMargin: Duration?
         /// Whether to ping after a tenth of the session timeout; see `SessionOptions.pingsOften`.
         package var pingsOften = false
-        /// Reports whether the server that an embedded ensemble runs beside this client is serving.
-        package var isLocalServerServing: (@Sendable () -> Bool)?
+        /// The hooks of the embedded replica that this client belongs to.
+        package var replica: ReplicaHooks?
+        /// Whether the first session looks for a server without a time limit, instead of for ``connectTimeout``.
+        package var awaitsFirstQuorum = false
         /// The maximum size of a request, corresponding to the servers' `jute.maxbuffer`. The default is 1,048,575
         /// bytes, and the maximum is 1 GiB.
         ///
@@ -165,6 +167,7 @@ extension ZooKeeperClient {
             var options = SessionOptions()
             options.timeoutMilliseconds = Int32(clamping: try Self.positive(sessionTimeout, "sessionTimeout"))
             options.connectTimeoutMilliseconds = try Self.positive(connectTimeout, "connectTimeout")
+            if awaitsFirstQuorum { options.connectTimeoutMilliseconds = .max }
             if let requestTimeout {
                 options.requestTimeoutMilliseconds = try Self.positive(requestTimeout, "requestTimeout")
             }

@@ -146,11 +146,14 @@ struct Sockets: Sendable {
         return ZooKeeperError(
             .badConfiguration,
             message: "\(host):\(port) is in use: stop the process that listens there, or choose another port with "
-                + "\(key) or with the command-line option or embedded member list that sets it")
+                + "\(key) or with the command-line option or embedded member list that sets it", underlying: error)
     }
 }
 
 extension ZooKeeperError {
+    /// Whether listening failed because another socket has the port.
+    package var isPortInUse: Bool { (underlying as? SystemError)?.errno == .addressInUse }
+
     /// Whether listening failed because the host name does not resolve, or not to this machine. This can be temporary,
     /// because cluster DNS publishes a name shortly after its server has started.
     var isAddressMissing: Bool {

@@ -8,15 +8,14 @@ extension Simulation {
         options.isEmbedded ? (process + options.servers) % world.processes.count : nil
     }
 
-    /// Starts a replica's client and server together, unless the server is running.
+    /// Starts a replica's server unless it is running, together with the client if the whole replica is down.
     mutating func startReplica(of process: Int) {
         let server = process % options.servers
         let client = options.servers + server
         guard !world.processes[server].isUp else { return }
-        // A disk failure stops only the server. Its client goes on until the whole replica is restarted here.
-        end(client, powerLoss: false, survival: .processOnly, restartAt: nil)
         if phase != .safety { writesBeforeHealing[server] = 0 }
-        start(client)
+        // A disk failure stops only the server, and the replica starts it again while the client goes on.
+        if !world.processes[client].isUp { start(client) }
         start(server)
     }
 

@@ -44,6 +44,17 @@ import Testing
         #expect(run.world.violation == nil)
     }
 
+    @Test(
+        "A server whose disk has failed starts again, while its client keeps running",
+        arguments: [FaultKind.failDisk, .fillDisk])
+    func failedDisk(_ kind: FaultKind) {
+        var run = replicas([fault(kind)])
+        let report = run.run()
+        #expect(report.violation == nil)
+        #expect(run.world.processes[0].incarnation > 1)
+        #expect(run.world.processes[3].incarnation == 1)
+    }
+
     @Test("A server and its client pause together", arguments: [FaultKind.pause, .pauseClient])
     func pause(_ kind: FaultKind) {
         var run = replicas([fault(kind, milliseconds: 500)])

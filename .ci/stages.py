@@ -18,7 +18,7 @@ TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platfo
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,old_followers,reconnections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
-               "service,statefulset,streams*}.py Tests/Interop/interop/{production,recovery}")
+               "service,statefulset,streams*}.py Tests/Interop/interop/{deployments,production,recovery}")
 SHELL = (".ci/{linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")
 

@@ -22,6 +22,10 @@ struct Commands {
     private func answer(_ name: String, _ arguments: [String]) async throws -> String {
         let deadline = arguments.first.flatMap { Double($0) }.map { ContinuousClock.now + .seconds($0) }
         if name == "ready" { return "\(ensemble.isLocalMemberReady)" }
+        if name == "read" { return try await ensemble.session.exists("/") == nil ? "missing" : "answered" }
+        if name == "chdir", let path = arguments.first {
+            return "\(FileManager.default.changeCurrentDirectoryPath(path))"
+        }
         if name == "busy", let deadline { return "\(await occupyAllThreads(until: deadline))" }
         if name == "rate", let deadline, let path = arguments.last {
             let lock = DistributedLock(ensemble, at: path)
@@ -39,7 +43,7 @@ struct Commands {
                 return error.code == .noNode ? "refused" : "error \(error)"
             }
         }
-        return "usage: ready | busy SECONDS | rate SECONDS PATH | fence SEQUENCER"
+        return "usage: ready | read | chdir PATH | busy SECONDS | rate SECONDS PATH | fence SEQUENCER"
     }
 
     /// Saturates the concurrency pool. Returns the number of tasks that got no thread before the deadline.

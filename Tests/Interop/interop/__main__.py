@@ -20,6 +20,7 @@ MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partit
            "tls", "logins", "reconnections", "endings", "old_followers", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
            "failover", "differential", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
+           "deployments.checks",
            "metric_causes", "alerts", "recipe_views", "databases", "engines",
            "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "production.page")
 
@@ -29,13 +30,16 @@ ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-mi
 #: These may have to build an earlier release, which would disturb other checks.
 ALONE += ("earlier", "elections-releases", "recovery-earlier")
 
+#: These restart many processes, or expect locks to survive a failover.
+ALONE += ("deploy-", "restarts-500")
+
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
         "migration-restart", "recovery-apache-joins", "recovery-apache-members", "recovery-apache-standalone")
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
 SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
-        "sasl-flapping", "words-once", "recovery-", "production")
+        "sasl-flapping", "words-once", "recovery-", "production", "deploy-", "restarts-500")
 
 
 class Check(typing.NamedTuple):

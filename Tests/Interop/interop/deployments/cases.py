@@ -1,0 +1,28 @@
+"""Runs one case. `checks.py` starts this module in new namespaces, with the case, the programs and a folder."""
+
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from embedded_cases.service import Service
+from embedded_cases.verdict import Missed
+
+from .outages import dedicated_names, embedded_names
+from .restarts import directory, full_disk, overlap, slow_start
+
+CASES: dict[str, Callable[..., None]] = {
+    case.__name__: case for case in (overlap, full_disk, slow_start, directory, embedded_names, dedicated_names)}
+
+
+def main(name: str, programs: str, folder: str, *counts: str) -> int:
+    service = Service(Path(programs), Path(folder), is_short=False)
+    try:
+        CASES[name](service, *map(int, counts))
+    except Missed as problem:
+        print(problem, *(replica.log_tail() for replica in service.history.replicas[-4:]), sep="\n")
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,0 +1,98 @@
+"""Cases in which the leading server stops while no host name can be resolved."""
+
+import socket
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+from embedded_cases.dedicated import SERVERS, running_server
+from embedded_cases.network import domain_name, run
+from embedded_cases.service import HOSTS, SESSION_SECONDS, Service
+from embedded_cases.verdict import expect, wait
+
+#: The address of the bridge between the hosts, which is in the case's own namespace.
+BRIDGE = "10.78.0.254"
+
+
+def use_name_server(service: Service) -> None:
+    """Makes the hosts ask a name server on the bridge for every name that the hosts file lacks."""
+    (service.network.folder / "nsswitch.conf").write_text("hosts: files dns\n")
+    settings = service.network.folder / "resolv.conf"
+    settings.write_text(f"nameserver {BRIDGE}\n")
+    run("mount", "--bind", settings, "/etc/resolv.conf")
+
+
+@contextmanager
+def outage(service: Service, hangs: bool) -> Iterator[None]:
+    """Removes all names. The name server either ignores every query or is not running."""
+    hosts = service.network.folder / "hosts"
+    names = hosts.read_text()
+    with socket.socket(type=socket.SOCK_DGRAM) as name_server:
+        if hangs:
+            name_server.bind((BRIDGE, 53))
+        hosts.write_text("127.0.0.1 localhost\n")
+        yield
+        hosts.write_text(names)
+
+
+def embedded_names(service: Service) -> None:
+    """The remaining members form a quorum, keep their locks, and warn."""
+    use_name_server(service)
+    service.start(*HOSTS)
+    for hangs in (False, True):
+        service.leader()
+        gone, start = service.server_leader(), time.monotonic()
+        with outage(service, hangs):
+            service.stop(gone)
+            for replica in service.running.values():
+                replica.next("serving", start)
+            service.leader()
+            print(f"  writes resume {time.monotonic() - start:.2f} s after SIGTERM, with lookups that "
+                  + ("hang" if hangs else "fail"))
+            service.expect_locks_kept(list(service.running), start)
+        expect(any(event.value == "warning" and "last known address" in event.details
+                   for event in service.history.reports("other", start)), "a member warns of the failed lookup")
+        service.start(gone)
+    service.check_history()
+
+
+def dedicated_names(service: Service) -> None:
+    """Two dedicated servers elect a leader, and every client keeps its lock."""
+    use_name_server(service)
+    users = service.folder / "users"
+    users.write_text(f"embedded:{service.secret}\n")
+    settings = [f"conclave.users={users}", "4lw.commands.whitelist=srvr,isro",
+                *(f"server.{number}={domain_name(host)}:2888:3888" for number, host in enumerate(SERVERS, 1))]
+    servers = {host: ExitStack() for host in SERVERS}
+
+    def start_server(host: str) -> None:
+        number = SERVERS.index(host) + 1
+        servers[host].enter_context(running_server(service, host, number, service.volume(host), settings))
+
+    def is_leader(host: str) -> bool:
+        with socket.create_connection((service.network.addresses[host], 2181), timeout=10) as connection:
+            connection.sendall(b"srvr")
+            return b"Mode: leader" in connection.makefile("rb").read()
+
+    for host in SERVERS:
+        start_server(host)
+    service.members = SERVERS
+    for hangs in (False, True):
+        for host in SERVERS:
+            service.tool("shell", "sync", "/", CONCLAVE_SERVER=domain_name(host))
+        if not service.running:
+            service.start(*HOSTS, usesDedicatedServers=True)
+        gone, start = next(filter(is_leader, SERVERS)), time.monotonic()
+        with outage(service, hangs):
+            servers[gone].close()
+            wait(lambda gone=gone: any(is_leader(host) for host in SERVERS if host != gone), "another server leads")
+            service.leader()
+            print(f"  writes resume {time.monotonic() - start:.2f} s after SIGKILL, with lookups that "
+                  + ("hang" if hangs else "fail"))
+            # A client that had not reconnected would lose its lock within the session timeout.
+            time.sleep(SESSION_SECONDS)
+            service.expect_locks_kept(HOSTS, start)
+        start_server(gone)
+    expect(any("last known address" in service.volume(host).with_suffix(".log").read_text() for host in SERVERS),
+           "a server warns of the failed lookup")
+    service.check_history()

@@ -3,8 +3,8 @@ public import ConclaveCore
 
 /// A lock that many clients may hold for reading, or one client for writing.
 ///
-/// The lock is granted in order of arrival. A reader that comes after a waiting writer waits behind it, so writers do
-/// not starve.
+/// The lock is granted in the order in which calls reach the servers. A reader that comes after a waiting writer waits
+/// behind it, so writers do not starve.
 ///
 /// - **Guarantee**: a reader holds the lock when no writer is ahead of it, and a writer when no contender is ahead of
 ///   it (S1–S9 in `docs/reference/Safety.md`). A reader's token is lower than the token of every later writer.

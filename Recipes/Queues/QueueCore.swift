@@ -959,12 +959,16 @@ final class QueueCore<Item: QueueItem>: Sendable {
             case .once: Deadline(whileConnected: client, path: settings.path)
             case .until(let deadline): deadline
             }
+        let admission: Admission? =
+            if waitPolicy.waits, let key {
+                try await Admission(to: key, for: settings.path, of: client, by: deadline)
+            } else {
+                nil
+            }
         return try await deadline.limit { [self] (expiry: Expiry) async throws(ZooKeeperError) -> R in
             do throws(ZooKeeperError) {
-                guard waitPolicy.waits, let key else { return try await work(expiry) }
-                return try await Admission.run(key, of: client, by: deadline) { () async throws(ZooKeeperError) in
-                    try await work(expiry)
-                }
+                guard let admission else { return try await work(expiry) }
+                return try await admission.run { () async throws(ZooKeeperError) in try await work(expiry) }
             } catch {
                 throw explainCancellation(error, expiry)
             }

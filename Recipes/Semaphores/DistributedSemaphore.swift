@@ -12,8 +12,8 @@ import RecipeLayouts
 /// ```
 ///
 /// - **Guarantee**: leases are granted only if the total then stays within the current limit. Waiters are served in
-///   order of arrival, and fencing tokens increase with each grant. The lock guarantees S3 and S5–S9 in
-///   `docs/reference/Safety.md` also apply to leases.
+///   the order in which they reach the servers, and fencing tokens increase with each grant. The lock guarantees S3 and
+///   S5–S9 in `docs/reference/Safety.md` also apply to leases.
 /// - **Limit**: either a fixed number that all clients must agree on, or a node that can be changed at any time.
 ///   Raising the limit admits waiters at once, and lowering it revokes no lease.
 /// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is a waiter, and
@@ -199,9 +199,9 @@ public struct DistributedSemaphore: Sendable {
             throw ZooKeeperError(
                 .badArguments, path: plan.path, message: "invalid number of leases: \(permits) (the limit is \(most))")
         }
-        return try await Hold.acquire("semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience)
-        {
-            attempt throws(ZooKeeperError) -> Hold? in
+        return try await Hold.acquire(
+            "semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience, contendingAt: plan.locks
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             guard let leases = try await SemaphoreContender(attempt, plan, permits: permits, report: report).run()
             else { return nil }
             let hold = Hold(

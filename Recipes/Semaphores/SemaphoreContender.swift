@@ -42,6 +42,7 @@ final class SemaphoreContender {
     private var leaseParents: ParentCreator
     /// Whether the servers have rejected a receipt for the next waiter, so that later transactions omit it.
     private var isReceiptRefused = false
+    private var hasReportedOtherLimit = false
     /// The pending reads of the leases and the limit, if they were sent together with the first listing of the queue.
     private var pending: SemaphoreState.PendingReads?
 
@@ -65,7 +66,6 @@ final class SemaphoreContender {
         do throws(ZooKeeperError) {
             // A non-blocking attempt reads first, so that it writes nothing while the semaphore is busy.
             if attempt.isTry, try await !readState().isFree(for: permits) { return nil }
-            try await watcher.shortcuts?.admit(to: plan.locks)
             while true {
                 do throws(ZooKeeperError) {
                     switch phase {
@@ -123,9 +123,24 @@ final class SemaphoreContender {
                 await pipeline.send()
             }
             let queue = if let first { [first.text] } else { try await queueNames() }
-            if let state = try await reads.state(with: queue) { return state }
+            if let state = try await reads.state(with: queue) {
+                reportOtherLimit(in: state)
+                return state
+            }
             try await makeLimit()
         }
+    }
+
+    /// Warns once for each attempt if more leases are held than this client's fixed limit allows.
+    private func reportOtherLimit(in state: SemaphoreState) {
+        guard !hasReportedOtherLimit, let count = state.excessLeaseCount, case .fixed(let limit) = plan.limit else {
+            return
+        }
+        hasReportedOtherLimit = true
+        let reason =
+            "\(count) leases are held although this client's limit is \(limit), so another client has a higher limit; "
+            + "give all clients the same limit, or store it in a node"
+        client.tell(RecipeEvent(.failed, of: "semaphore", at: plan.path, reason: reason))
     }
 
     private func queueNames() async throws(ZooKeeperError) -> [String] {
@@ -217,7 +232,6 @@ final class SemaphoreContender {
             for case .dataSet(let stat) in try await taking.value() {
                 leaseParents.found()
                 notifier?.waiter?.leave(.deleted)
-                watcher.shortcuts?.succeeded()
                 return Leases(paths: leases, czxid: stat.czxid)
             }
         } catch {

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// The queue, the leases and the limit of a semaphore, read in this order.
 struct SemaphoreState {
@@ -57,6 +58,14 @@ struct SemaphoreState {
     /// Whether the queue is empty and at least `permits` leases are free.
     func isFree(for permits: Int) -> Bool {
         limit - leases.count >= permits && !queue.contains { ContenderName($0) != nil }
+    }
+
+    /// The number of granted leases if it exceeds a fixed limit, which proves that another client has a higher limit.
+    var excessLeaseCount: Int? {
+        guard limitVersion == nil, leases.count > limit else { return nil }
+        // Curator's first waiter creates its lease before it is granted.
+        let granted = leases.count - (leases.allSatisfy { LeaseMarks.isGranted(Array($0.utf8)[...]) } ? 0 : 1)
+        return granted > limit ? granted : nil
     }
 
     /// The place of a node in the queue.

@@ -2,12 +2,14 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// One call's permission to send requests; see ``AdmissionControl``. The permission ends when this object is
-/// deallocated, if it has not ended earlier.
+/// One call's permission to send requests; see ``AdmissionControl``.
+///
+/// A call that has been abandoned holds back the session's other calls at its path until this object is deallocated.
+/// The task that cleans up after the call therefore keeps the object.
 final class Admission: Sendable {
     private enum Phase {
         case active
-        case succeeded
+        case over
         case abandoned
     }
 
@@ -17,35 +19,47 @@ final class Admission: Sendable {
     private let call: AdmissionGates.Control.Call
     private let admittedAt: Instant
     private let phase = Mutex(Phase.active)
+    /// Whether the call was held back.
+    let hasWaited: Bool
 
-    /// Waits until the call is admitted. Returns `nil` if the task is cancelled first, and nothing has been sent then.
-    init?(to key: AdmissionGates.Key, of client: ZooKeeperClient, by deadline: Deadline) async {
-        let (gates, runtime) = (client.locals[AdmissionGates.self], client.runtime)
-        let call = AdmissionGates.Control.Call(
-            start: deadline.span?.start ?? runtime.now, timeout: deadline.span?.length)
-        guard !Task.isCancelled, await gates.enter(call, at: key, on: runtime) else { return nil }
+    /// Waits until the call is admitted, and then the caller must ``run(_:)`` it. Returns `nil` at once if the
+    /// shortcuts are switched off.
+    ///
+    /// Most calls of an overload end here, so this wait comes before the costlier `Deadline.limit`.
+    ///
+    /// - Parameters:
+    ///   - path: the recipe's path, which an error names.
+    ///   - willWait: is called if the call is held back.
+    /// - Throws: `deadlineExceeded` or `cancelled`, and nothing has been sent then.
+    init?(
+        to key: AdmissionGates.Key, for path: String, of client: ZooKeeperClient, by deadline: Deadline,
+        willWait: () -> Void = {}
+    ) async throws(ZooKeeperError) {
+        guard client.runtime.usesLockShortcuts else { return nil }
+        let (gates, runtime, span) = (client.locals[AdmissionGates.self], client.runtime, deadline.span)
+        let call = AdmissionGates.Control.Call(start: span?.start ?? runtime.now, timeout: span?.length)
+        var hasWaited = false
+        let isAdmitted = await gates.enter(call, at: key, until: span?.end, on: runtime) {
+            hasWaited = true
+            willWait()
+        }
+        guard isAdmitted else {
+            guard let span, !Task.isCancelled else { throw ZooKeeperError(.cancelled, path: path) }
+            throw .timeout(at: path, after: (client, span.length))
+        }
         (self.gates, self.key, self.runtime, self.call, admittedAt) = (gates, key, runtime, call, runtime.now)
+        self.hasWaited = hasWaited
     }
 
     deinit {
-        switch phase.withLock({ $0 }) {
-        case .active: gates.change(key, on: runtime) { control, _ in control.ended() }
-        case .abandoned: gates.change(key, on: runtime) { control, _ in control.cleanedUp() }
-        case .succeeded: break
-        }
+        if phase.withLock({ $0 }) == .abandoned { gates.change(key, on: runtime) { control, _ in control.cleanedUp() } }
     }
 
-    /// Runs `work` once it is admitted. If the task is cancelled meanwhile, no other call is admitted until `work` has
-    /// returned.
+    /// Runs the call's work, and tells the control how it has ended.
     ///
-    /// - Throws: the error of `work`, or `cancelled` if the task is cancelled before its admission.
-    static func run<R>(
-        _ key: AdmissionGates.Key, of client: ZooKeeperClient, by deadline: Deadline,
-        _ work: () async throws(ZooKeeperError) -> R
-    ) async throws(ZooKeeperError) -> R {
-        guard let admission = await Admission(to: key, of: client, by: deadline) else {
-            throw ZooKeeperError(.cancelled, path: key.path.text)
-        }
+    /// The call counts as abandoned from the moment its task is cancelled, not only when the task notices it. On
+    /// saturated processors that can be much later, and `work` may even succeed because its replies have arrived.
+    func run<R>(_ work: () async throws(ZooKeeperError) -> R) async throws(ZooKeeperError) -> R {
         let result = await withTaskCancellationHandler { () async -> Result<R, ZooKeeperError> in
             do throws(ZooKeeperError) {
                 return .success(try await work())
@@ -53,21 +67,16 @@ final class Admission: Sendable {
                 return .failure(error)
             }
         } onCancel: {
-            admission.abandon()
+            end(as: .abandoned) { control, now in control.abandoned(call, now: now) }
         }
-        if case .success = result { admission.succeed() }
+        end(as: .over) { control, now in
+            guard case .success = result else { return control.ended() }
+            control.succeeded(call, admittedAt: admittedAt, now: now)
+        }
         return try result.get()
     }
 
-    /// Makes room for the next call. It has no effect after the call has succeeded or has been abandoned.
-    func succeed() {
-        end(as: .succeeded) { control, now in control.succeeded(call, admittedAt: admittedAt, now: now) }
-    }
-
-    /// Holds back the session's other calls at this path until this object is deallocated. The task that cleans up
-    /// after the call therefore keeps the object. It has no effect after the call has succeeded.
-    func abandon() { end(as: .abandoned) { control, now in control.abandoned(call, now: now) } }
-
+    /// Passes the first end of the call to the control, and ignores a second one.
     private func end(as last: Phase, _ event: (inout AdmissionGates.Control, Instant) -> Void) {
         let wasActive = phase.withLock { phase in
             defer { if phase == .active { phase = last } }

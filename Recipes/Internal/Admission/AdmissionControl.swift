@@ -12,8 +12,8 @@ import ConclaveCore
 ///    succeeds early in its timeout, shrinks when one succeeds late, and is halved when an active call gives up.
 ///
 /// Calls are admitted in order of arrival. Only under the second rule is a call passed over, and only if it has used up
-/// half of its timeout, because it would probably be abandoned too. For a call without a timeout, the age at which the
-/// last such call was cancelled stands in for the timeout. Past that age it is not passed over, so it cannot starve.
+/// a quarter of its timeout, because it would probably be abandoned too. For a call without a timeout, the age at which
+/// the last such call was cancelled stands in for the timeout. Past that age it is not passed over, so it cannot starve.
 ///
 /// **Why this is safe.** Admission only delays a call's first request, which a slow network could do as well. It cannot
 /// cause a deadlock, because a held-back call waits only for calls that it would also queue behind on the servers.
@@ -113,11 +113,13 @@ struct AdmissionControl<Waiter> {
         let duration = now.duration(since: admission)
         let floor = min(duration, fastest ?? duration)
         fastest = floor
-        // A call is late if queueing has taken a quarter of the time that the fastest call would have had to spare.
-        // A slow disk or a long distance therefore does not keep the limit down.
-        if let patience = call.timeout ?? cancellationAge, duration - floor > (patience - floor) / 4 {
+        // Queueing is measured against the time that the fastest call would have had to spare, so a slow disk or a
+        // long distance does not keep the limit down. All sessions raise their limits at the same moment, so they stop
+        // doing so well before their calls are late.
+        let (queueing, spare) = (duration - floor, (call.timeout ?? cancellationAge).map { $0 - floor })
+        if let spare, queueing > spare / 8 {
             limit = max(1, limit - 1)
-        } else if waitingCount > 0 {
+        } else if waitingCount > 0, spare.map({ queueing <= $0 / 16 }) ?? true {
             limit += 1
         }
     }
@@ -143,8 +145,8 @@ struct AdmissionControl<Waiter> {
 
     private func isAboutToGiveUp(_ call: Call, now: Instant) -> Bool {
         let age = now.duration(since: call.start)
-        if let timeout = call.timeout { return age * 2 > timeout }
-        return cancellationAge.map { age * 2 > $0 && age <= $0 } ?? false
+        if let timeout = call.timeout { return age * 4 > timeout }
+        return cancellationAge.map { age * 4 > $0 && age <= $0 } ?? false
     }
 
     private mutating func gaveUp(_ call: Call, now: Instant) {

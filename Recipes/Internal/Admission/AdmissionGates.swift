@@ -5,7 +5,7 @@ import Synchronization
 
 /// Drives one session's ``AdmissionControl`` for each path that has calls in progress, and wakes the admitted calls.
 final class AdmissionGates: SessionLocal {
-    typealias Control = AdmissionControl<OneShot<Void>>
+    typealias Control = AdmissionControl<OneShot<Bool>>
 
     /// Identifies the calls that compete with each other. A queue's takes must never wait behind its puts, because the
     /// puts may be waiting for room, and the same holds the other way round.
@@ -32,15 +32,22 @@ final class AdmissionGates: SessionLocal {
     /// The number of paths that have calls in progress.
     var count: Int { gates.withLock { $0.count } }
 
-    /// Waits until the call is admitted. Returns `false` if the task is cancelled first.
-    func enter(_ call: Control.Call, at key: Key, on runtime: any ClientRuntime) async -> Bool {
-        let place = change(key, on: runtime) { control, now -> (number: Int, turn: OneShot<Void>)? in
+    /// Waits until the call is admitted. Returns `false` if the deadline passes or its task is cancelled first.
+    func enter(
+        _ call: Control.Call, at key: Key, until deadline: Instant?, on runtime: any ClientRuntime, willWait: () -> Void
+    ) async -> Bool {
+        guard !Task.isCancelled else { return false }
+        let place = change(key, on: runtime) { control, now -> (number: Int, turn: OneShot<Bool>)? in
             if control.admit(now: now) { return nil }
-            let turn = OneShot<Void>()
+            let turn = OneShot<Bool>()
             return (control.enqueue(call, turn), turn)
         }
+        guard let place else { return true }
+        willWait()
+        let alarm = deadline.map { runtime.alarm(at: $0) { place.turn.fire(false) } }
+        defer { alarm?.cancel() }
         // The wait throws only when the task is cancelled.
-        guard let place, (try? await place.turn.wait()) == nil else { return true }
+        if (try? await place.turn.wait()) == true { return true }
         change(key, on: runtime) { control, now in
             if !control.withdraw(place.number, now: now) { control.ended() }
         }
@@ -58,11 +65,11 @@ final class AdmissionGates: SessionLocal {
         -> R
     {
         let now = runtime.now
-        let (result, admitted, recheck) = gates.withLock { gates -> (R, [OneShot<Void>], Instant?) in
+        let (result, admitted, recheck) = gates.withLock { gates -> (R, [OneShot<Bool>], Instant?) in
             var gate = gates.removeValue(forKey: key) ?? Gate()
             defer { if !gate.control.isIdle { gates[key] = gate } }
             let result = event(&gate, now)
-            var admitted: [OneShot<Void>] = []
+            var admitted: [OneShot<Bool>] = []
             while let turn = gate.control.admitNext(now: now) { admitted.append(turn) }
             guard gate.control.waitingCount > 0, !gate.hasAlarm, let end = gate.control.overloadEnd(now: now) else {
                 return (result, admitted, nil)
@@ -70,7 +77,7 @@ final class AdmissionGates: SessionLocal {
             gate.hasAlarm = true
             return (result, admitted, end)
         }
-        for turn in admitted { turn.fire(()) }
+        for turn in admitted { turn.fire(true) }
         if let recheck {
             _ = runtime.alarm(at: recheck) { self.update(key, on: runtime) { gate, _ in gate.hasAlarm = false } }
         }

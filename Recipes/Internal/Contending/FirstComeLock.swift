@@ -46,9 +46,9 @@ struct FirstComeLock: Sendable {
     func acquire(
         patience: BlockingMode, deadline: Deadline, as recipe: String
     ) async throws(ZooKeeperError) -> Hold? {
-        try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
+        try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingAt: path) {
             attempt throws(ZooKeeperError) -> Hold? in
-            guard let claim = try await competeWhenAdmitted(attempt) else { return nil }
+            guard let claim = try await compete(attempt) else { return nil }
             let hold = Hold(
                 client: attempt.client, parent: path, path: lockPath, token: FencingToken(claim.parent.mzxid),
                 isShared: false, removal: .underVersion(claim.parent.version), recipeTrace: attempt.recipeTrace)
@@ -67,19 +67,8 @@ struct FirstComeLock: Sendable {
 
     // MARK: - Competing
 
-    /// Competes under the session's ``AdmissionControl``, unless the attempt must not wait or may have to report a
-    /// deadlock.
-    private func competeWhenAdmitted(_ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
-        let (client, id) = (attempt.client, AttemptID(drawnBy: attempt.client))
-        guard client.runtime.usesLockShortcuts, !attempt.isTry, !attempt.isImmediate, TaskHolds.current.isEmpty else {
-            return try await compete(id, attempt)
-        }
-        return try await Admission.run(.lock(NodeName(path)), of: client, by: attempt.deadline) {
-            () async throws(ZooKeeperError) in try await compete(id, attempt)
-        }
-    }
-
-    private func compete(_ id: AttemptID, _ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
+    private func compete(_ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
+        let id = AttemptID(drawnBy: attempt.client)
         // This is true from the moment a claim is sent until the claim is known to have failed.
         var mayHold = false
         let parent = FirstComeParent(attempt: attempt)
@@ -115,7 +104,7 @@ struct FirstComeLock: Sendable {
             }
         } catch {
             if mayHold, !error.isSessionOver {
-                attempt.client.cleaner.start { client throws(ZooKeeperError) in
+                attempt.cleanUp { client throws(ZooKeeperError) in
                     if let claim = try await claim(of: id, client) { try await remove(claim, client) }
                 }
             }

@@ -162,7 +162,7 @@ final class PredecessorWatcher {
     /// retries after each lost connection until the node is gone or the session has ended.
     func abandon(_ path: String) {
         let waiter = shortcuts?.reset()
-        cleanUp { client throws(ZooKeeperError) in
+        attempt.cleanUp { client throws(ZooKeeperError) in
             defer { waiter?.leave(.unknown) }
             do throws(ZooKeeperError) {
                 try await client.delete(path)
@@ -176,17 +176,9 @@ final class PredecessorWatcher {
     /// Deletes in the background the nodes with `id` that a request without a reply may have created below `parents`.
     func abandon(_ id: AttemptID, below parents: [String]) {
         let lateReply = shortcuts?.lateReply
-        cleanUp { client throws(ZooKeeperError) in
+        attempt.cleanUp { client throws(ZooKeeperError) in
             if try await lateReply?.deleteNode(with: client) == true { return }
             for parent in parents { try await client.sweep(below: parent, after: id) }
-        }
-    }
-
-    private func cleanUp(_ work: @escaping Cleaner.Work) {
-        let admission = shortcuts?.abandon()
-        client.cleaner.start { client throws(ZooKeeperError) in
-            defer { withExtendedLifetime(admission) {} }
-            try await work(client)
         }
     }
 }

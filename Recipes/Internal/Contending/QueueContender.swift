@@ -79,7 +79,6 @@ class QueueContender {
     func acquire() async throws(ZooKeeperError) -> Hold? {
         // A non-blocking attempt reads before it writes, so that polling a held lock costs one read each time.
         if attempt.isTry, try await isTaken() { return nil }
-        try await watcher.shortcuts?.admit(to: attempt.path)
         for _ in 0..<RecipeLimits.attempts.value {
             var own = try await enqueue()
             do throws(ZooKeeperError) {
@@ -251,7 +250,6 @@ class QueueContender {
             removal: .byName, marker: marker, recipeTrace: attempt.recipeTrace,
             notifier: watcher.shortcuts?.granted(path, isFirst: isLowest && !own.isReplacement))
         hold.begin(ownWatch: attempt.takeWatch(onExistenceOf: path))
-        watcher.shortcuts?.succeeded()
         return hold
     }
 
@@ -294,8 +292,11 @@ extension Contenders {
         using type: QueueContender.Type = QueueContender.self
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared
-        return try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
+        // A candidate is never held back, because a leader can hand over only to a candidate that has a node.
+        let lock = kind == .latch ? nil : path
+        return try await Hold.acquire(
+            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingAt: lock
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             try await type.init(attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
                 .acquire()
         }

@@ -31,10 +31,10 @@ final class Attempt {
     let isTry: Bool
     /// Whether the timeout is zero, so that the attempt throws `deadlineExceeded` wherever it would have to wait.
     let isImmediate: Bool
-    /// The deadline at which ``run(_:at:acl:by:patience:afterLoss:recipeTrace:_:)`` cancels the attempt.
-    let deadline: Deadline
     /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
+    /// The permission under which the attempt contends for a lock, if it needs one.
+    private var admission: Admission?
     private var hasToldWaiting = false
     /// Whether the reply to one of the attempt's writes was lost. Every error that ends the attempt then says so.
     private var mayHaveWritten = false
@@ -47,14 +47,13 @@ final class Attempt {
     /// `Attempt.run` instead.
     init(
         _ client: ZooKeeperClient, _ path: String, _ acl: [ACL] = .clientDefault, isTry: Bool = false,
-        isImmediate: Bool = false, deadline: Deadline = .never, recipeTrace: RecipeTrace? = nil
+        isImmediate: Bool = false, recipeTrace: RecipeTrace? = nil
     ) {
         self.client = client
         self.path = path
         self.acl = acl
         self.isTry = isTry
         self.isImmediate = isImmediate
-        self.deadline = deadline
         self.recipeTrace = recipeTrace
     }
 
@@ -70,12 +69,13 @@ final class Attempt {
     ///
     /// A call that takes a timeout waits that long for a connected session, even if `afterLoss` is `.ends`.
     ///
-    /// - Parameter patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no
-    ///   connection.
+    /// - Parameters:
+    ///   - patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no connection.
+    ///   - lock: the parent of the nodes with which the attempt contends, if its ``AdmissionControl`` applies.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
         patience: BlockingMode = .wait, afterLoss: SessionLossPolicy = .ends, recipeTrace: RecipeTrace? = nil,
-        _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
+        contendingAt lock: String? = nil, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
         var client =
@@ -84,7 +84,7 @@ final class Attempt {
         var mayHaveWritten = false
         while true {
             do throws(ZooKeeperError) {
-                return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, body)
+                return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, lock, body)
             } catch {
                 let error = error.afterWrite(if: mayHaveWritten)
                 mayHaveWritten = error.mayHaveWritten
@@ -100,18 +100,29 @@ final class Attempt {
 
     private static func run<R: Sendable>(
         _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: BlockingMode,
-        _ recipeTrace: RecipeTrace?, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
+        _ recipeTrace: RecipeTrace?, _ lock: String?,
+        _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
         let deadline = patience == .once || isImmediate ? Deadline(whileConnected: client, path: path) : deadline
+        // An attempt is not held back if it must not wait, or if it may have to report a deadlock.
+        let admission: Admission? =
+            if let lock, patience == .wait, !isImmediate, !TaskHolds.mayHoldLock(at: lock, of: client) {
+                try await Admission(to: .lock(NodeName(lock)), for: path, of: client, by: deadline) {
+                    recipeTrace?.record(.waiting, to: client)
+                }
+            } else {
+                nil
+            }
         // If the body succeeds despite a cancellation or the deadline, its result is still returned. A lock that is
         // granted at that moment therefore reaches the caller, which releases it as usual.
         return try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> R in
             let attempt = Attempt(
-                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, deadline: deadline,
-                recipeTrace: recipeTrace)
+                client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
             do throws(ZooKeeperError) {
-                return try await body(attempt)
+                guard let admission else { return try await body(attempt) }
+                (attempt.admission, attempt.hasToldWaiting) = (admission, admission.hasWaited)
+                return try await admission.run { () async throws(ZooKeeperError) in try await body(attempt) }
             } catch {
                 let error = error.afterWrite(if: attempt.mayHaveWritten)
                 guard error.code == .cancelled else { throw error }
@@ -283,6 +294,15 @@ final class Attempt {
     func removePersistent(_ path: String) {
         client.cleaner.repair("remove the node", at: path) { client throws(ZooKeeperError) in
             try await client.deleteIfPresent(path)
+        }
+    }
+
+    /// Removes the attempt's ephemeral nodes in the background. If the attempt has been cancelled, the session's next
+    /// attempts at the same lock wait until `work` is done.
+    func cleanUp(_ work: @escaping Cleaner.Work) {
+        client.cleaner.start { [admission] client throws(ZooKeeperError) in
+            defer { withExtendedLifetime(admission) {} }
+            try await work(client)
         }
     }
 

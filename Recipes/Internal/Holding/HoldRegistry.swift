@@ -110,6 +110,14 @@ enum TaskHolds {
             ? [] : Set(current.lazy.map(\.hold).filter(\.isLive).flatMap(\.nodes).map { NodeName(ofNodeAt: $0.path) })
     }
 
+    /// Returns whether the task may hold the lock at `path`. A hold of another client counts too, because that client
+    /// may know the same lock by another path.
+    static func mayHoldLock(at path: String, of client: ZooKeeperClient) -> Bool {
+        current.contains { scope in
+            scope.hold.client !== client || scope.hold.nodes.contains { $0.parent.isSameNode(as: path) }
+        }
+    }
+
     /// Returns the innermost enclosing scope in which `client` holds the lock at `path` exclusively.
     static func exclusive(under path: String, of client: ZooKeeperClient) -> HeldScope? {
         current.last { scope in

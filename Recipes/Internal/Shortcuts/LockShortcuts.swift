@@ -10,7 +10,6 @@ import ConclaveCore
 /// | ``ShortListing`` | reading all of a long queue in order to join it |
 /// | ``ReaderListing`` | reading the other readers in order to join them |
 /// | ``LateReply`` | the listing that finds the node of an abandoned create |
-/// | ``AdmissionControl`` | all requests of the attempts that an overloaded lock could not serve in time |
 ///
 /// Each of these types gives its own safety argument. Whenever one is in doubt, the contender lists the whole queue.
 struct LockShortcuts {
@@ -19,25 +18,18 @@ struct LockShortcuts {
     private let role: LocalLine.Role?
     /// Whether the calling task may already hold this lock. Only a full listing can reveal that deadlock.
     private let mayDeadlock: Bool
-    /// Whether the contender is a candidate of an election, to which a leader can hand over only if it has a node.
-    private let isCandidate: Bool
     let receipts: Receipts?
     private(set) var waiter: LocalWaiter?
     private var shortListing: ShortListing?
     private var readerListing: ReaderListing?
     private var hasSeenContention = false
-    private var admission: Admission?
     private(set) var lateReply: LateReply?
 
     /// Returns `nil` if the client's runtime has switched the shortcuts off.
     init?(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, reportsPosition: Bool) {
         guard attempt.client.runtime.usesLockShortcuts else { return nil }
         self.attempt = attempt
-        isCandidate = kind == .latch
-        // A hold of another client counts too, because that client may know the same queue by another path.
-        mayDeadlock = TaskHolds.current.contains { scope in
-            scope.hold.client !== attempt.client || scope.hold.nodes.contains { $0.parent.isSameNode(as: parent) }
-        }
+        mayDeadlock = TaskHolds.mayHoldLock(at: parent, of: attempt.client)
         // Positions come from full listings, and a non-blocking attempt decides on its first listing.
         let needsFullListing = reportsPosition || attempt.isTry || attempt.isImmediate
         receipts = reportsPosition ? nil : Receipts(client: attempt.client)
@@ -48,14 +40,6 @@ struct LockShortcuts {
     }
 
     // MARK: - Joining the queue
-
-    /// Waits until the contender may join the queue at `parent`. A candidate is admitted at once, and so is an
-    /// attempt that must not wait or that may have to report a deadlock.
-    mutating func admit(to parent: String) async throws(ZooKeeperError) {
-        guard !attempt.isTry, !attempt.isImmediate, !mayDeadlock, !isCandidate else { return }
-        admission = await Admission(to: .lock(NodeName(parent)), of: attempt.client, by: attempt.deadline)
-        if admission == nil { throw ZooKeeperError(.cancelled, path: attempt.path) }
-    }
 
     /// Returns the session's line for the queue at `parent`, or `nil` if this contender does not join it. A reader
     /// whose listings are short gains nothing from the line, unless it has to wait for a writer of its own session.
@@ -119,12 +103,6 @@ struct LockShortcuts {
         return waiter.take()
     }
 
-    /// Records that the contender gives up. The session's next attempts wait until the caller drops the result.
-    mutating func abandon() -> Admission? {
-        admission?.abandon()
-        return admission.take()
-    }
-
     // MARK: - Waiting and holding
 
     /// Records a listing that shows all contenders that can block this one. It supersedes a short listing.
@@ -147,7 +125,4 @@ struct LockShortcuts {
         waiter?.granted(isFirst: isFirst)
         return .init(path: path, acl: attempt.acl, waiter: waiter, isFirst: isFirst, isContended: hasSeenContention)
     }
-
-    /// Records that the attempt has succeeded, which makes room for the session's next attempt.
-    func succeeded() { admission?.succeed() }
 }

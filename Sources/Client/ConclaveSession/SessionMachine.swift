@@ -815,8 +815,13 @@ package struct SessionMachine: Sendable {
             actions.append(request.completion(header, &reader))
         case .close: return end(.closedByClient)
         }
-        if header.error == .sessionExpired { end(.expiredAtServer) }
+        if header.error == .sessionExpired { serverReportedExpiry() }
         if header.error == .saslRequired { authenticationRequired() }
+    }
+
+    /// Ends the session. Once a server has the request to close, it may report an expiry in answer to earlier requests.
+    private mutating func serverReportedExpiry() {
+        if case .closing = phase { end(.closedByClient) } else { end(.expiredAtServer) }
     }
 
     /// Fails a request that the server rejected as too large. The connection stays open.
@@ -859,7 +864,7 @@ package struct SessionMachine: Sendable {
         guard let sentAt = keepAlive.pingAnswered() else { return dropConnection("unexpected ping reply", now: now) }
         hasBeenAnswered = true
         // Only a successful reply extends the hold window. A reply may instead report that the session has expired.
-        if header.error == .sessionExpired { end(.expiredAtServer) }
+        if header.error == .sessionExpired { serverReportedExpiry() }
         if header.error == .ok, !isReadOnly { hold.answered(sentAt: sentAt, now: now) }
     }
 

@@ -6,21 +6,22 @@ package struct TimerToken: Hashable, Sendable {
     let generation: UInt32
 }
 
+/// One timer without its payload. It is not generic, so that the heap is fast in modules that cannot specialise it.
+private struct Slot {
+    var generation: UInt32
+    var deadline: Instant
+    var sequence: UInt64
+    /// The slot's index in the heap, or -1 if the slot is free.
+    var place: Int
+}
+
 /// A priority queue of timers ordered by deadline. Timers with equal deadlines keep the order in which they were added.
 ///
 /// A binary heap of slots, where each slot knows its place in the heap: adding, cancelling and firing cost O(log n),
 /// and a cancelled timer leaves nothing behind. Storage is reused; at most 2^31 timers.
 package struct TimerHeap<Payload> {
-    private struct Slot {
-        var generation: UInt32
-        var deadline: Instant
-        var sequence: UInt64
-        /// The slot's index in `heap`, or -1 if the slot is free.
-        var place: Int
-        var payload: Payload?
-    }
-
     private var slots: [Slot] = []
+    private var payloads: [Payload?] = []
     private var freeSlots: [Int32] = []
     private var heap: [Int32] = []
     private var nextSequence: UInt64 = 0
@@ -41,12 +42,13 @@ package struct TimerHeap<Payload> {
             slot = reused
         } else {
             slot = Int32(slots.count)
-            slots.append(Slot(generation: 0, deadline: deadline, sequence: 0, place: -1, payload: nil))
+            slots.append(Slot(generation: 0, deadline: deadline, sequence: 0, place: -1))
+            payloads.append(nil)
         }
         let index = Int(slot)
         slots[index].deadline = deadline
         slots[index].sequence = nextSequence
-        slots[index].payload = payload
+        payloads[index] = payload
         nextSequence &+= 1
         heap.append(slot)
         slots[index].place = heap.count - 1
@@ -82,8 +84,7 @@ package struct TimerHeap<Payload> {
             moveDown(from: slots[Int(last)].place)
         }
         let index = Int(slot)
-        let payload = slots[index].payload
-        slots[index].payload = nil
+        let payload = payloads[index].take()
         slots[index].place = -1
         slots[index].generation &+= 1
         freeSlots.append(slot)

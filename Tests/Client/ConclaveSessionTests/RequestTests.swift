@@ -219,6 +219,16 @@ import WireFixtures
         #expect(failure.wasSent)
     }
 
+    @Test("A session that is being closed ends as closed, even if the server answers an earlier request with an expiry")
+    func expiryWhileClosing() throws {
+        var talk = try Conversation()
+        talk.establish()
+        _ = try talk.submit(.sync(path: "/a"))
+        talk.machine.close(now: talk.now)
+        talk.refuse(1, .sessionExpired)
+        #expect(talk.actions().statuses == [.over(.closedByClient)])
+    }
+
     @Test("Random conversations complete every request exactly once", arguments: 1...50)
     func everyRequestOnce(_ seed: Int) throws {
         var random = SeededRandom(seed: UInt64(seed))

@@ -9,6 +9,21 @@ import Testing
 
 @Suite("Semaphore", .onServer, .live)
 struct LiveSemaphoreTests {
+    @Test("A client warns when more leases are held than its fixed limit allows", arguments: [1, 2])
+    func otherLimit(held: Int) async throws {
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let grant = try await DistributedSemaphore(try await live.connect(), at: live.path, limit: 2)
+                .acquire(permits: held)
+            let semaphore = DistributedSemaphore(
+                try await live.connect(options: recorder.options), at: live.path, limit: 1)
+            #expect(try await semaphore.tryAcquire() == nil)
+            let warnings = recorder.recipes.values.filter { $0.kind == .failed }.compactMap(\.reason)
+            #expect(warnings.map { $0.hasPrefix("2 leases are held") } == (held == 2 ? [true] : []))
+            await grant.release()
+        }
+    }
+
     @Test("Many tasks of many sessions: never more leases than the limit, and all of them get one")
     func limit() async throws {
         try await Live.run { live in

@@ -76,6 +76,16 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 290) == [])
     }
 
+    @Test("The limit stays as it is after a success that is neither early nor late")
+    func steadyLimit() {
+        var control = control(afterGiveUps: 8)
+        #expect(offer(["a", "b", "c", "d", "e"], to: &control, at: 200) == ["a"])
+        control.succeeded(call(at: 200), admittedAt: at(200), now: at(210))
+        #expect(admitted(by: &control, at: 210) == ["b", "c"])
+        control.succeeded(call(at: 200), admittedAt: at(210), now: at(238))
+        #expect(admitted(by: &control, at: 238) == ["d"])
+    }
+
     @Test("The limit recovers on idle servers whose every answer takes a third of the timeout")
     func slowServers() {
         var control = control(afterGiveUps: 8)
@@ -87,7 +97,7 @@ struct AdmissionControlTests {
         #expect(active == 8)
     }
 
-    @Test("Under overload a call that has used half of its timeout is passed over, but one without a timeout is not")
+    @Test("Under overload a call that has used a quarter of its timeout is passed over, but not one without a timeout")
     func passingOver() {
         var control = control(afterGiveUps: 8)
         #expect(offer(["active", "late"], to: &control, at: 200) == ["active"])

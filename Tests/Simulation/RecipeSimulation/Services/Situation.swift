@@ -11,6 +11,8 @@ enum Situation: Sendable {
     case scoped
     /// Many tasks on each client; at locks also contenders of other libraries.
     case crowded
+    /// Many tasks on each client call faster than they can be served, and nearly all of them soon give up.
+    case overloaded
     /// The path has given out nearly all of its sequence numbers.
     case aged
 
@@ -21,11 +23,11 @@ enum Situation: Sendable {
         case .counter, .idBlocks: [.nested, .nested, .crowded]
         case .ids: [.nested, .nested, .aged, .crowded]
         case .queue: [.nested, .nested, .scoped, .aged]
-        case .firstCome: [.nested, .scoped]
-        case .lock, .readWrite, .election, .semaphore: [.scoped, .scoped, .aged, .crowded, .crowded]
+        case .firstCome: [.nested, .scoped, .overloaded]
+        case .lock, .readWrite, .election, .semaphore: [.scoped, .scoped, .aged, .crowded, .overloaded]
         case .delayedLock: [.crowded]
         case .multiLock, .workerSlots: [.scoped]
-        case .boundedQueue: [.crowded]
+        case .boundedQueue: [.crowded, .overloaded]
         case .priorityQueue: [.alone, .alone, .aged]
         case .commands: [.aged]
         case .changingLock, .heartbeats, .progress, .delayQueue, .doubleBarrier, .breakingBarrier,
@@ -65,6 +67,11 @@ extension Scenario {
             if place.family == .lock || place.family == .readWrite, random.chance(perMille: 500) {
                 foreignPerMille = random.between(50...400)
             }
+        case .overloaded:
+            crowd(&random)
+            restMilliseconds /= 3
+            (withdrawsPerMille, triesPerMille) = (random.between(800...980), 0)
+            patienceMilliseconds = random.between(10...200)
         case .aged:
             places[0].path = AgedNodes.path(of: place.family, atTheEnd: random.chance(perMille: 500))
             // Nobody can put an item for those who wait in the end.

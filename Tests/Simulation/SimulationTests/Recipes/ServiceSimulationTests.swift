@@ -29,6 +29,7 @@ import Testing
         Case(.readWrite, "grants of other libraries", from: 1),
         Case(.delayedLock, "grants by receipt", from: 1),
         Case(.boundedQueue, "runs crowded", from: 3),
+        Case(.readWrite, "runs overloaded", from: 1),
         Case(.changingLock, "downgrades in scopes", from: 2),
         Case(.heartbeats, "members called silent", from: 6),
         Case(.progress, "workers", from: 1),

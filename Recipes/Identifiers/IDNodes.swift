@@ -18,6 +18,8 @@ struct IDNodes: Hashable, Sendable {
     }
 
     private static let marker = RecipeMarks.sequentialIDs
+    /// A path with more children than this holds a record of ids, and is not searched for leftovers.
+    private static let mostSwept: Int32 = 10_000
 
     let path: String
     let areKept: Bool
@@ -135,6 +137,7 @@ struct IDNodes: Hashable, Sendable {
             return try await mark(over: 0, client)
         }
         if node.bytes == Self.marker {
+            if !areKept, (1...Self.mostSwept).contains(node.stat.numChildren) { removeLeftovers(client) }
             return node.stat.version != 0 ? node.stat.version : try await mark(over: 0, client)
         }
         // Eight bytes that start with a zero are a counter, because text does not start with a zero byte.
@@ -147,6 +150,22 @@ struct IDNodes: Hashable, Sendable {
         try await lasting.pin()
         let isUnused = node.bytes.isEmpty && node.stat.version == 0 && !lasting.isRoot
         return isUnused ? try await mark(over: 0, client) : node.stat.version
+    }
+
+    /// Deletes in the background the nodes of clients that have crashed or lost their sessions while they drew ids. An
+    /// id comes from the reply to its create, so deleting a node that another client is about to delete does no harm.
+    private func removeLeftovers(_ client: ZooKeeperClient) {
+        client.cleaner.start { client throws(ZooKeeperError) in
+            for name in try await client.childrenIfPresent(of: path) where name.hasPrefix("_c_") {
+                guard name.dropLast(10).hasSuffix("-id-") else { continue }
+                do throws(ZooKeeperError) {
+                    try await client.deleteIfPresent(NodePath.text(of: name, below: path))
+                } catch let error where error.code == .noAuth {
+                    // The nodes stay for a client that may delete them.
+                    return
+                }
+            }
+        }
     }
 
     private func mark(over version: Int32, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int32? {

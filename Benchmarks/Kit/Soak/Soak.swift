@@ -177,7 +177,8 @@ package final class Soak: Sendable {
                 hasEphemeral = hasEphemeral || children.stat.ephemeralOwner != SessionID.none
                 unvisited += children.names.map { path + "/" + $0 }
             }
-            if hasEphemeral || found.count > recipe.stateNodes { leftovers[recipe.name] = found.sorted() }
+            guard hasEphemeral && !recipe.hasSessionState || found.count > recipe.stateNodes else { continue }
+            leftovers[recipe.name] = found.sorted()
         }
         answer.withLock { [leftovers] in $0.leftovers = leftovers }
     }

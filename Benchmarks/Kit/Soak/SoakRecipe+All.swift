@@ -36,7 +36,7 @@ extension SoakRecipe {
             let semaphore = DistributedSemaphore(place.client, at: place.path, limit: 3)
             return { try await semaphore.withLease(timeout: $0.timeout) { _ in } }
         },
-        SoakRecipe(name: "slots") { place in
+        SoakRecipe(name: "slots", stateNodes: 2) { place in
             let slots = WorkerSlots(place.client, at: place.path, count: 4)
             return { try await slots.withSlot(timeout: $0.timeout) { _ in } }
         },
@@ -87,12 +87,12 @@ extension SoakRecipe {
     ]
 
     private static let barriers: [SoakRecipe] = [
-        SoakRecipe(name: "double-barrier") { place in
+        SoakRecipe(name: "double-barrier", stateNodes: 1) { place in
             { call in
                 let barrier = DoubleBarrier(place.client, at: "\(place.path)/\(call.number)", count: 2)
                 try await twice { try await barrier.together(timeout: call.timeout) {} }
             }
-        },
+        }.deletingItsNodes,
         SoakRecipe(name: "count-barrier", stateNodes: 2) { place in
             let barrier = CountBarrier(place.client, at: place.path, count: 2)
             return { call in try await twice { _ = try await barrier.pass(timeout: call.timeout) } }
@@ -121,8 +121,11 @@ extension SoakRecipe {
         SoakRecipe(name: "ids", stateNodes: 2) { place in
             let ids = SequentialIDs(place.client, at: place.path)
             return { _ in _ = try await ids.next() }
+        } tidyUp: { place in
+            // A session's first id removes the nodes that lost sessions have left.
+            _ = try await SequentialIDs(place.client, at: place.path).next()
         },
-        SoakRecipe(name: "configuration", stateNodes: 16) { place in
+        SoakRecipe(name: "configuration", stateNodes: 16, hasSessionState: true) { place in
             let shared = SharedConfiguration<String>(place.client, at: place.path, options: .init(historyLimit: 5))
             return { _ = try await shared.publish("\($0.number)") }
         } service: { place in
@@ -199,15 +202,26 @@ extension SoakRecipe {
             try await CommandChannel(place.client, at: place.path, keeping: 10).run(as: place.name) { _ in
                 CommandOutcome()
             }
+        } tidyUp: { place in
+            // Publishers prune only now and then, so the samples would differ in their number of commands.
+            try await CommandChannel(place.client, at: place.path).prune(keeping: 10)
         },
         SoakRecipe(name: "agreement", stateNodes: 100) { place in
             let agreement = Agreement<String>(place.client, at: place.path, history: 10)
             return { call in
                 _ = try await agreement.propose(
-                    "change", id: "\(call.number)", to: ["party"], timeout: call.timeout ?? .seconds(10))
+                    "change", id: "\(call.number)", to: ["party"],
+                    timeout: max(call.timeout ?? .seconds(10), .milliseconds(1)))
             }
         } service: { place in
             try await Agreement<String>(place.client, at: place.path, history: 10).participate(as: "party", Willing())
+        } tidyUp: { place in
+            // A change is kept for its timeout, which is an hour here, unless the application forgets it.
+            let agreement = Agreement<String>(place.client, at: place.path)
+            for id in try await place.client.session.children(of: place.path + "/changes").names {
+                // The few changes that are still open stay until the next round.
+                try? await agreement.forget(id)
+            }
         },
     ]
 

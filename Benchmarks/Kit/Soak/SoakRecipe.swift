@@ -39,6 +39,8 @@ struct SoakRecipe: Sendable {
     let name: String
     /// The most nodes that the recipe's lasting state needs, including the node at its path.
     var stateNodes = 0
+    /// Whether that state includes ephemeral nodes, which last until their sessions end.
+    var hasSessionState = false
     /// Creates the recipe's objects, and returns the code of one call.
     let calls: @Sendable (Place) -> Body
     /// The part that runs for as long as a service lives, such as a subscription.

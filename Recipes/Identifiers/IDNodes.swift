@@ -156,14 +156,13 @@ struct IDNodes: Hashable, Sendable {
     /// id comes from the reply to its create, so deleting a node that another client is about to delete does no harm.
     private func removeLeftovers(_ client: ZooKeeperClient) {
         client.cleaner.start { client throws(ZooKeeperError) in
-            for name in try await client.childrenIfPresent(of: path) where name.hasPrefix("_c_") {
-                guard name.dropLast(10).hasSuffix("-id-") else { continue }
-                do throws(ZooKeeperError) {
+            do throws(ZooKeeperError) {
+                for name in try await client.childrenIfPresent(of: path) where name.hasPrefix("_c_") {
+                    guard name.dropLast(10).hasSuffix("-id-") else { continue }
                     try await client.deleteIfPresent(NodePath.text(of: name, below: path))
-                } catch let error where error.code == .noAuth {
-                    // The nodes stay for a client that may delete them.
-                    return
                 }
+            } catch let error where !Cleaner.retries(after: error) {
+                // The nodes do no harm, and stay for a later session or for a client that may delete them.
             }
         }
     }

@@ -4,11 +4,12 @@ import Synchronization
 
 /// Resolves host names, and falls back to a name's previous addresses if the lookup fails or hangs.
 ///
-/// Every call makes a new lookup, so a working name service always decides. ``KnownAddresses`` has the limits.
+/// Every call makes a new lookup, so a working name service always decides. That includes its answer that a name no
+/// longer exists, because the address may then belong to another ensemble. ``KnownAddresses`` has the limits.
 package final class FallbackResolver: Sendable {
     /// The addresses to try for a name.
     package struct Answer: Equatable, Sendable {
-        /// The addresses, which are empty only if the lookup has failed and the name has never been resolved.
+        /// The addresses, which are empty only if the lookup has failed and none are known for the name.
         package let addresses: [SocketAddress]
         /// Why the lookup has failed, or `nil` if the addresses are current.
         package let failure: Resolver.Failure?
@@ -19,12 +20,15 @@ package final class FallbackResolver: Sendable {
         @Sendable (String, UInt16, @escaping @Sendable (Result<[SocketAddress], Resolver.Failure>) -> Void) -> Void
 
     /// The resolver of all clients and servers in the process. Its addresses outlast their sessions and restarts.
-    package static let shared = FallbackResolver { Resolver.resolveInBackground(host: $0, port: $1, completion: $2) }
+    package static let shared = FallbackResolver()
 
     private let lookup: Lookup
     private let known = Mutex(KnownAddresses())
 
     package init(lookup: @escaping Lookup) { self.lookup = lookup }
+
+    /// Creates a resolver that uses the system's name service, and knows no addresses yet.
+    package convenience init() { self.init { Resolver.resolveInBackground(host: $0, port: $1, completion: $2) } }
 
     /// Resolves a name. It must be called on `loop`, where it calls `completion` once, after it has returned.
     package func resolve(host: String, port: UInt16, on loop: EventLoop, completion: @escaping (Answer) -> Void) {
@@ -69,7 +73,10 @@ package final class FallbackResolver: Sendable {
         lookup(host, port) { [self] result in
             // The completion handler receives the failure.
             let (addresses, elapsed) = ((try? result.get()) ?? [], SystemClock.now().milliseconds(since: start))
-            known.withLock { $0.lookupEnded(of: host, with: addresses, afterMilliseconds: elapsed) }
+            known.withLock { known in
+                known.lookupEnded(of: host, with: addresses, afterMilliseconds: elapsed)
+                if case .failure(let failure) = result, failure.isUnknownName { known.forget(host) }
+            }
             completion(result)
         }
         return deadline

@@ -55,5 +55,10 @@ struct KnownAddresses {
         if !addresses.isEmpty { entries[index].addresses = addresses }
     }
 
+    /// Forgets the addresses of a name that no longer exists.
+    mutating func forget(_ host: String) {
+        if let index = index(of: host) { entries[index].addresses = [] }
+    }
+
     private func index(of host: String) -> Int? { entries.lastIndex { $0.host == host } }
 }

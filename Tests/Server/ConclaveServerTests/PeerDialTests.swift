@@ -1,5 +1,6 @@
 import ConclaveSystem
 import ConclaveTransport
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -68,6 +69,22 @@ struct PeerDialTests {
         #expect(try await dial([ports[1]], of: "known", resolver: resolver, fallbacks: fallbacks) == ports[1])
         #expect(try await dial([ports[1]], of: "unknown", resolver: resolver, fallbacks: fallbacks) == nil)
         #expect(fallbacks.values == ["known 127.0.0.1"])
+    }
+
+    @Test("A name that the name service no longer knows loses its addresses, also for a later outage")
+    func removedName() async throws {
+        let listener = try Socket.listen(on: .loopback(port: 0))
+        defer { listener.close() }
+        let port = try #require(listener.localAddress).port
+        let failure = Shared<Resolver.Failure?>(nil)
+        let resolver = FallbackResolver { _, port, finish in
+            finish(failure.value.map { .failure($0) } ?? .success([.loopback(port: port)]))
+        }
+        #expect(try await dial([port], of: "peer", resolver: resolver) == port)
+        for isUnknownName in [true, false] {
+            failure.change { $0 = .init(host: "peer", message: "failed", isUnknownName: isUnknownName) }
+            #expect(try await dial([port], of: "peer", resolver: resolver) == nil)
+        }
     }
 
     @Test("Where every address refuses, or none may be dialled, the answer comes at once")

@@ -6,9 +6,13 @@ package enum Resolver {
     package struct Failure: Error, Equatable, Sendable, CustomStringConvertible {
         package let host: String
         package let message: String
+        /// Whether the name service has answered that the name does not exist, instead of failing to answer.
+        package let isUnknownName: Bool
         package var description: String { host + ": " + message }
 
-        package init(host: String, message: String) { (self.host, self.message) = (host, message) }
+        package init(host: String, message: String, isUnknownName: Bool = false) {
+            (self.host, self.message, self.isUnknownName) = (host, message, isUnknownName)
+        }
     }
 
     /// Returns a host's TCP addresses in the system's order of preference, without duplicates. A numeric address is
@@ -29,7 +33,7 @@ package enum Resolver {
         let result = getaddrinfo(host, nil, &hints, &list)
         guard result == 0 else {
             let message = result == EAI_SYSTEM ? Errno.current.description : String(cString: gai_strerror(result))
-            throw Failure(host: host, message: message)
+            throw Failure(host: host, message: message, isUnknownName: result == EAI_NONAME)
         }
         defer { freeaddrinfo(list) }
         var addresses: [SocketAddress] = []

@@ -12,7 +12,8 @@ extension PeerNetwork {
         claim.link.connection.pauseReading()
         guard instances?.add(claim, toBe: server) == true else { return }
         let addresses = members().filter { $0.id == server }.flatMap(\.addresses).map { ($0.host, $0.quorumPort) }
-        connect(to: addresses, .quorum) { [self] outcome in
+        // A remembered address could lead to the process that the member has replaced.
+        connect(to: addresses, .quorum, resolver: FallbackResolver()) { [self] outcome in
             switch outcome {
             case .failure(let failure): judgeClaims(toBe: server, refusal: "cannot be reached: " + failure.reason)
             case .success(let probe):

@@ -244,11 +244,11 @@ final class PeerNetwork {
 
     /// Connects to the first address that answers, with TLS if that is configured.
     func connect(
-        to addresses: [(host: String, port: Int)], _ port: PeerPort,
+        to addresses: [(host: String, port: Int)], _ port: PeerPort, resolver: FallbackResolver = .shared,
         completion: @escaping (Result<PeerLink, PeerDial.Failure>) -> Void
     ) {
         PeerDial(
-            loop: loop, timeoutMilliseconds: connectTimeoutMilliseconds,
+            loop: loop, timeoutMilliseconds: connectTimeoutMilliseconds, resolver: resolver,
             isAllowed: { [self] in !isClosed && !severed.contains($0.port) },
             onFallback: { [self] in complain("trying the last known address of a server", $1, "cannot resolve \($0)") },
             completion: { [self] outcome in

@@ -56,7 +56,8 @@ final class ElectionContender: QueueContender {
         renewal = successor
         let renewed = try await renewTerm(own, as: successor)
         (own, renewal) = (renewed ?? own, nil)
-        return renewed == nil ? .lost : .first
+        // Another client may have deleted the node during the renewal's reads.
+        return renewed == nil || hasSeenDeletion(of: own) ? .lost : .first
     }
 
     /// Deletes the candidate's node in the background, and any node that may have replaced it.

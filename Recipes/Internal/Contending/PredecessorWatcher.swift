@@ -133,6 +133,11 @@ final class PredecessorWatcher {
         own.map { $0.watch.event == nil && $0.path.isSameNode(as: path) } ?? false
     }
 
+    /// Whether the watch on the contender's own node has reported its deletion.
+    func hasSeenDeletion(of path: String) -> Bool {
+        own.map { $0.watch.event?.kind == .deleted && $0.path.isSameNode(as: path) } ?? false
+    }
+
     /// Sends `requests`, followed by a watch on the contender's own node unless one is already set. With that watch, a
     /// contender whose node is deleted by another client queues again instead of waiting forever.
     ///

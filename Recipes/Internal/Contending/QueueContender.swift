@@ -243,6 +243,9 @@ class QueueContender {
         return try await LockDelay(attempt: attempt, own: [node(own.name.text)], marker: marker).pass(orphans)
     }
 
+    /// Whether a watch has reported that the node is deleted.
+    func hasSeenDeletion(of own: Node) -> Bool { watcher.hasSeenDeletion(of: node(own.name.text)) }
+
     private func grant(_ own: Node) -> Hold {
         let path = node(own.name.text)
         let hold = Hold(

@@ -1,8 +1,9 @@
 import ConclaveCore
-import ConclaveSession
 import ConclaveWire
 import Testing
 import WireFixtures
+
+@testable import ConclaveSession
 
 @Suite struct RequestTests {
     @Test("Requests go out in call order with growing numbers, and answers find their callers")

@@ -1,6 +1,5 @@
 import ConclaveSystem
 import ConclaveTransport
-import TestFixtures
 import TestLanes
 import Testing
 
@@ -76,13 +75,13 @@ struct PeerDialTests {
         let listener = try Socket.listen(on: .loopback(port: 0))
         defer { listener.close() }
         let port = try #require(listener.localAddress).port
-        let failure = Shared<Resolver.Failure?>(nil)
+        let failures = Heard<Resolver.Failure>()
         let resolver = FallbackResolver { _, port, finish in
-            finish(failure.value.map { .failure($0) } ?? .success([.loopback(port: port)]))
+            finish(failures.values.last.map { .failure($0) } ?? .success([.loopback(port: port)]))
         }
         #expect(try await dial([port], of: "peer", resolver: resolver) == port)
         for isUnknownName in [true, false] {
-            failure.change { $0 = .init(host: "peer", message: "failed", isUnknownName: isUnknownName) }
+            failures.put(.init(host: "peer", message: "failed", isUnknownName: isUnknownName))
             #expect(try await dial([port], of: "peer", resolver: resolver) == nil)
         }
     }

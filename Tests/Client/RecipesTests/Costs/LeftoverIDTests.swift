@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import TestFixtures
 import TestLanes
 import Testing
 

@@ -104,8 +104,8 @@ STAGES = [
         # In this run, attempts at a double barrier time out at a slow server.
         f"{SIMULATE} --replay 994 --profile none --recipes all --services --lines 1",
         # In this run, a candidate's node is deleted between its last listing and its grant.
-        f"{SIMULATE} --replay 1565 --profile sessions --services --plain-locks --lines 1 "
-        "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election",
+        (f"{SIMULATE} --replay 1565 --profile sessions --services --plain-locks --lines 1 "
+         "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),
         f"{SIMULATE} --operator --enumerate 2",
     ], needs=["release"]),
     Stage("planted", "gate", "the simulator finds every planted bug", [

@@ -138,6 +138,7 @@ let package = Package(
             name: "RecipesEmbedded",
             dependencies: [
                 "ConclaveCore", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "Recipes",
+                "ConclaveConsensus", "ConclaveWire",
             ], path: "Sources/Client/RecipesEmbedded",
             swiftSettings: strict),
         .executableTarget(

@@ -30,14 +30,6 @@ def newest(service: Service, hosts: Sequence[str]) -> str:
     return max(hosts, key=last_zxid)
 
 
-def rebuild(service: Service, survivors: Sequence[str]) -> None:
-    """Rebuilds the data of all members from the survivor with the highest zxid."""
-    service.tool("backup", service.volume(newest(service, survivors)), "backup", "--offline")
-    service.tool("restore", "backup", "restored", "--unconfirmed", "--servers", str(len(service.members)),
-                 "--ids", "none")
-    install_restored(service)
-
-
 def tools(service: Service) -> None:
     """The tool, the console and the metrics work, and a backup replaces all volumes."""
     def status(path: str, password: str = "") -> int:
@@ -156,24 +148,6 @@ def current_token(service: Service) -> int:
     return int(service[service.leader()].reports("began")[-1].value)
 
 
-def change_members(service: Service) -> None:
-    """The ensemble grows from three members to five, and shrinks to three again."""
-    service.start(*HOSTS)
-    for members in ((*HOSTS, "shop-3", "shop-4"), HOSTS):
-        service.leader()
-        previous, service.members = service.members, members
-        service.stop(*previous)
-        service.launch(HOSTS[0])
-        refused = service.running.pop(HOSTS[0])
-        refused.expect_exit(1)
-        expect(refused.next("threw").value == "badConfiguration", "a replica refuses a changed member list")
-        rebuild(service, previous)
-        for host in previous:
-            (service.volume(host) / "conclave.servers").unlink()
-        service.start(*members)
-        service.check_history()
-
-
 def move_out(service: Service) -> None:
     """The data moves to dedicated servers, and the leader writes until it is stopped."""
     service.start(*HOSTS)
@@ -192,4 +166,4 @@ def move_out(service: Service) -> None:
         service.check_history()
 
 
-CASES = [tools, two_volumes, newer_backup, all_volumes, change_members, move_out]
+CASES = [tools, two_volumes, newer_backup, all_volumes, move_out]

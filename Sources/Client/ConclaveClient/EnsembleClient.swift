@@ -65,7 +65,8 @@ public final class EnsembleClient: SessionSource {
         self.servers = servers
         self.runtime = runtime
         sessionFile = try options.sessionFile.map { path throws(ZooKeeperError) in
-            try SessionFile(path, servers: servers)
+            // An embedded ensemble stays the same ensemble when a deployment changes its members.
+            try SessionFile(path, servers: options.replica == nil ? servers : "embedded")
         }
         sessionFile?.endPredecessor(through: SessionAccess(servers: servers, options: options), resumed: options.resume)
         state = Mutex(State(options: options))

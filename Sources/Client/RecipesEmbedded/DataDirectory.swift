@@ -1,7 +1,9 @@
 import ConclaveClient
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
+import ConclaveWire
 
 /// What a replica finds in its data directory before it starts.
 struct DataDirectory: Sendable {
@@ -11,6 +13,9 @@ struct DataDirectory: Sendable {
     let hasHostedMember: Bool
     /// Whether that member has ever led or followed.
     let hasJoinedEnsemble: Bool
+    /// Whether the stored roster decides if this replica runs a server. The other members may still count on its vote,
+    /// although the desired members no longer name it.
+    let hasStoredMember: Bool
     /// The client's session file, or `nil` if the file cannot be used. A failed disk must not stop the client.
     private(set) var sessionFile: String?
     /// The message to log if the session file cannot be used.
@@ -34,13 +39,52 @@ struct DataDirectory: Sendable {
         }
     }
 
+    /// Returns the configuration of the server that the stored roster calls for, or `nil` if the replica is a client.
+    /// The file I/O runs on a thread of its own. Cancellation has no effect.
+    static func configuration(for plan: ReplicaPlan, log: ReplicaLog) async throws(ZooKeeperError)
+        -> ServerConfiguration?
+    {
+        let result = OneShot<Result<ServerConfiguration?, ZooKeeperError>>()
+        do {
+            _ = try ThreadHandle(name: "conclave-start") {
+                result.fire(Result { () throws(ZooKeeperError) in try readConfiguration(for: plan, log: log) })
+            }
+        } catch {
+            throw ZooKeeperError(.systemError, message: "cannot start a thread", underlying: error)
+        }
+        return try await result.outcome().get()
+    }
+
+    private static func readConfiguration(for plan: ReplicaPlan, log: ReplicaLog) throws(ZooKeeperError)
+        -> ServerConfiguration?
+    {
+        // A write beyond the limit on a file's size then returns an error, and does not end the process.
+        Signals.blockInThisThread([.fileTooLarge])
+        let stored = StoredMemberList(inDataDirectory: plan.dataDirectory)
+        guard let desired = plan.desired else {
+            try stored.checkNotMoved()
+            return plan.server
+        }
+        let (found, setAsideIn) = try stored.start(
+            desired, logDirectory: plan.logDirectory, createsDirectory: plan.server?.createsDirectories != false)
+        if let setAsideIn {
+            log.tell(ServerEvent(.warning, "this replica's server has left the ensemble; its data is in \(setAsideIn)"))
+        }
+        guard let (server, roster) = found else { return nil }
+        let place = roster.list.isVoter(server.id) ? "of" : "without a vote beside"
+        log.tell(
+            ServerEvent(
+                .info, "this replica is server \(server.id), \(server.entry), \(place) \(roster.list.entryText)"))
+        return try plan.configuration(of: server, in: roster)
+    }
+
     private init(_ plan: ReplicaPlan) throws {
         try Self.checkLocks(plan)
         let stored = StoredMemberList(inDataDirectory: plan.dataDirectory)
         hasHostedMember = stored.exists
         hasJoinedEnsemble = stored.hasJoinedEnsemble
-        // The other members still count on this replica's vote, so a shorter list must not turn it into a client.
-        if plan.server == nil, hasHostedMember, hasJoinedEnsemble, !stored.isDataMoved { throw stored.changeRefusal }
+        hasStoredMember = hasHostedMember && hasJoinedEnsemble && !stored.isDataMoved
+        if let error = plan.unlistedError, !hasStoredMember { throw error }
 
         sessionFile = plan.client.sessionFile
         guard sessionFile == nil else { return }
@@ -62,8 +106,8 @@ struct DataDirectory: Sendable {
     private static func checkLocks(_ plan: ReplicaPlan) throws(InUse) {
         let sessionFile = plan.client.sessionFile ?? plan.dataDirectory + "/" + sessionFileName
         do { try LockedFile(sessionFile).close() } catch { if error == .inUse { throw InUse(path: sessionFile) } }
-        guard let server = plan.server else { return }
-        for directory in [server.dataDirectory, server.logDirectory] {
+        guard plan.server != nil || StoredMemberList(inDataDirectory: plan.dataDirectory).exists else { return }
+        for directory in [plan.dataDirectory, plan.logDirectory] {
             do { _ = try DirectoryLock(directory) } catch { if case .inUse = error { throw InUse(path: directory) } }
         }
     }

@@ -28,7 +28,8 @@ import ConclaveSystem
 ///
 /// - Parameters:
 ///   - members: the replicas that run a server, in any order, each as `host` or `host:port`. A member uses its port,
-///     2181 by default, and the next two. List three or five members; the limit is seven.
+///     2181 by default, and the next two. List three or five members; the limit is seven. A changed list takes effect
+///     once it has been deployed to the members.
 ///   - dataDirectory: a directory that belongs to this replica alone and survives restarts. It is created if necessary.
 ///     A relative path refers to the working directory at the time of this call.
 ///   - secret: the password with which members and clients authenticate each other. It needs at least 16 characters,

@@ -4,6 +4,8 @@ public import ConclaveCore
 /// The optional settings of `withEmbeddedEnsemble`.
 public struct EmbeddedEnsembleOptions: Sendable {
     /// The part that one replica plays in the ensemble.
+    ///
+    /// A member that the list no longer names keeps its server until the others have removed it, and is then a client.
     public enum Role: Hashable, Sendable {
         /// The replica is the member that has this machine's host name, so the host `shop-1` is the member
         /// `shop-1.shop`. If the members are numbered consecutively and the host name has a higher number, the replica

@@ -18,7 +18,7 @@ struct EmbeddedReplica {
 
     func run(_ body: (EnsembleClient) async throws -> Void) async throws {
         for notice in plan.notices { log.tell(notice) }
-        let server = plan.server.map { EmbeddedServer($0, members: plan.connectString, log: log) }
+        let server = EmbeddedServer(plan, log: log)
         var failure: (any Error)?
         do {
             var wait = PredecessorWait(limit: predecessorLimit, log: log)
@@ -27,39 +27,39 @@ struct EmbeddedReplica {
             let options = clientOptions(in: directory, beside: server)
             // The client comes first, so that it frees a crashed predecessor's locks while the server loads its data.
             try await withEnsembleClient(connectingTo: plan.connectString, options: options) { client in
-                try await server?.start(in: directory, waiting: wait)
+                try await server.start(in: directory, waiting: wait)
                 try await withLogin(of: client, beside: server) { try await body(client) }
             }
         } catch {
             failure = error
         }
         // The server stops last, because the client may need its vote to release locks.
-        await server?.stop()
+        await server.stop()
         await log.finish()
         if let failure { throw failure }
     }
 
-    private func clientOptions(in directory: DataDirectory, beside server: EmbeddedServer?) -> ZooKeeperClient.Options {
+    private func clientOptions(in directory: DataDirectory, beside server: EmbeddedServer) -> ZooKeeperClient.Options {
         var options = plan.client
         options.sessionFile = directory.sessionFile
         // A call that threw would usually end the body, and with it the server that the other members are waiting for.
         options.awaitsFirstQuorum = options.connectTimeout == ZooKeeperClient.Options().connectTimeout
         let warn: @Sendable (ServerEvent) -> Void = { [log] in log.tell($0) }
         options.replica = ReplicaHooks(
-            isReady: { [login] in login.isAccepted && server?.isServing != false },
+            isReady: { [login] in login.isAccepted && server.isReady },
             loginEnded: { [login] in login.isAccepted = $0 }, warn: log.hasListener ? warn : nil)
         return options
     }
 
     /// Runs `body`, and meanwhile logs the client in and explains why that takes long.
     private func withLogin(
-        of client: EnsembleClient, beside server: EmbeddedServer?, _ body: () async throws -> Void
+        of client: EnsembleClient, beside server: EmbeddedServer, _ body: () async throws -> Void
     ) async throws {
         let retries = Task.detached { [login] in await login.retryUntilCancelled(client) }
         let reminders = Task.detached { [login, log] in
             await remindUntilCancelled {
                 // A server that does not serve gives a more precise reason.
-                if server?.isServing != false, let event = login.explanation(client) { log.tell(event) }
+                if server.isReady, let event = login.explanation(client) { log.tell(event) }
             }
         }
         defer { for task in [retries, reminders] { task.cancel() } }

@@ -1,12 +1,20 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveSession
 import ConclaveSystem
+import ConclaveWire
 
-/// The validated members of an embedded ensemble. They are sorted, so that every replica gives them the same server
-/// ids, whatever the order of its list.
+/// The validated members that an application has passed. They are sorted, so that their order does not matter.
 struct MemberList {
-    /// Servers log in under a name that contains the whole list, and a SASL token has room for this many host names.
-    static let limit = 7
+    /// The part that a replica's role and host name give it in the list.
+    enum Place {
+        case member(Member)
+        case client
+        /// The replica matches no entry. That is a mistake, unless the replica is a member that is being removed.
+        case unlisted(ZooKeeperError)
+    }
+
+    static let limit = DesiredMembers.limit
 
     let members: [Member]
 
@@ -28,33 +36,31 @@ struct MemberList {
 
     var connectString: String { members.map(\.description).joined(separator: ",") }
 
-    /// Returns the server id of a listed member. Ids start at 1.
-    func id(of member: Member) -> ServerID { ServerID(rawValue: Int64(members.prefix { $0 != member }.count + 1)) }
-
-    /// Returns the member that a replica with this role is, or `nil` if the replica is only a client.
-    func localMember(for role: EmbeddedEnsembleOptions.Role, hostName: String) throws(ZooKeeperError) -> Member? {
+    func place(for role: EmbeddedEnsembleOptions.Role, hostName: String) throws(ZooKeeperError) -> Place {
         switch role {
         case .client:
-            return nil
+            return .client
         case .standalone:
-            return members.first
+            return members.first.map(Place.member) ?? .client
         case .member(let name):
             // A name that is not a valid entry matches no member, and is reported below.
-            if let exact = try? Member(name), members.contains(exact) { return exact }
-            if let member = try member(onHost: name) { return member }
-            throw .invalid("this replica is told to be \"\(name)\", but the members are \(connectString)")
+            if let exact = try? Member(name), members.contains(exact) { return .member(exact) }
+            if let member = try member(onHost: name) { return .member(member) }
+            return .unlisted(.invalid("this replica is told to be \"\(name)\", but the members are \(connectString)"))
         case .automatic:
-            if let member = try member(onHost: hostName) { return member }
-            if isNumberedAfterMembers(hostName) { return nil }
-            throw .invalid(
-                "the host name \(hostName) matches none of the members \(connectString); correct the list, or set the "
-                    + "option role to .member(name) or .client")
+            if let member = try member(onHost: hostName) { return .member(member) }
+            if isNumberedAfterMembers(hostName) { return .client }
+            return .unlisted(
+                .invalid(
+                    "the host name \(hostName) matches none of the members \(connectString); correct the list, or set "
+                        + "the option role to .member(name) or .client"))
         }
     }
 
     /// Returns the only member on a host. The host's name may have more or fewer domain labels than the member's.
     private func member(onHost name: String) throws(ZooKeeperError) -> Member? {
-        let name = name.lowercased()
+        // The host may be spelt in any way that the list accepts. A name with a port matches only its exact entry.
+        let name = Member.host(spelt: name) ?? name.lowercased()
         var matches = members.filter { $0.host == name }
         if matches.isEmpty {
             matches = members.filter {
@@ -112,7 +118,16 @@ struct Member: Equatable, CustomStringConvertible {
         (host, port) = (address.host.lowercased(), Int(address.port))
     }
 
-    var quorumPort: Int { port + 1 }
+    init(_ entry: PeerAddress) { (host, port) = (entry.host, entry.port) }
+
+    /// Returns the host in an entry that has no port, without brackets and whitespace and in lower case.
+    static func host(spelt name: String) -> String? {
+        // Text that is no entry has no host.
+        guard let host = (try? Member(name))?.host else { return nil }
+        return name.lowercased().filter { !$0.isWhitespace && !"[]".contains($0) } == host ? host : nil
+    }
+
+    var entry: PeerAddress { PeerAddress(host: host, port: port) }
     var electionPort: Int { port + 2 }
     var isIPAddress: Bool { SocketAddress(host: host, port: 0) != nil }
     var isLoopback: Bool { Self.isLoopback(host) }

@@ -1,6 +1,8 @@
 import ConclaveClient
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveServer
+import ConclaveWire
 
 /// The client options and the server configuration that follow from the arguments of `withEmbeddedEnsemble`. Making a
 /// plan validates the arguments, and performs no I/O.
@@ -24,11 +26,18 @@ struct ReplicaPlan: Sendable {
 
     let dataDirectory: String
     let connectString: String
+    /// The members that the replica asks for, or `nil` if it is standalone.
+    let desired: DesiredMembers?
     private(set) var client: ZooKeeperClient.Options
-    /// The configuration of the local server, or `nil` if this replica is only a client.
+    /// The configuration of the local server in a new ensemble, or `nil` if this replica is not among the members. A
+    /// stored roster takes precedence; see ``configuration(of:in:)``.
     private(set) var server: ServerConfiguration?
+    /// The error to throw unless the data directory shows that this replica has been a member.
+    private(set) var unlistedError: ZooKeeperError?
     /// The events to log at startup.
     private(set) var notices: [ServerEvent] = []
+    private let secrets: [String]
+    private let options: EmbeddedEnsembleOptions
 
     init(
         members entries: [String], dataDirectory: String, secret: String?, options: EmbeddedEnsembleOptions,
@@ -36,35 +45,62 @@ struct ReplicaPlan: Sendable {
     ) throws(ZooKeeperError) {
         guard !dataDirectory.isEmpty else { throw .invalid("the name of the data directory is empty") }
         let list = try Self.memberList(entries, for: options.role)
-        let secrets = try Self.secrets(secret, alternate: options.alternateSecret)
+        secrets = try Self.secrets(secret, alternate: options.alternateSecret)
         if secrets.isEmpty { try Self.requireLoopback(list.members.map(\.host)) }
-        self.dataDirectory = dataDirectory
+        (self.dataDirectory, self.options) = (dataDirectory, options)
         connectString = list.connectString
         client = options.client
         if let secret = secrets.first { client.credentials.append(.sasl(user: Self.superUser, password: secret)) }
 
-        guard let member = try list.localMember(for: options.role, hostName: hostName) else {
-            notices = [ServerEvent(.info, "this replica runs no server, and is a client of \(connectString)")]
-            return
+        var own: Member?
+        switch try list.place(for: options.role, hostName: hostName) {
+        case .member(let member): own = member
+        case .client: break
+        case .unlisted(let error): unlistedError = error
+        }
+        let members = DesiredMembers(list.members.map(\.entry), own: own?.entry)
+        desired = options.role == .standalone ? nil : members
+        guard case .server(let member, let roster) = MemberRoster.start(members, stored: nil) else { return }
+        var warnings: [String]
+        (server, warnings) = try parse(member, in: roster)
+        if list.members.count.isMultiple(of: 2) { warnings.append(Self.quorumWarning(count: list.members.count)) }
+        notices = warnings.map { ServerEvent(.warning, $0) }
+    }
+
+    var logDirectory: String {
+        let setting = options.serverSettings.first { ServerConfiguration.plainKey($0.key) == "dataLogDir" }?.value
+        return server?.logDirectory ?? setting.flatMap { $0.isEmpty ? nil : $0 } ?? dataDirectory
+    }
+
+    /// Returns the configuration of the local server under the roster in its data directory.
+    func configuration(of member: EnsembleMember, in roster: MemberRoster) throws(ZooKeeperError) -> ServerConfiguration
+    {
+        try parse(member, in: roster).configuration
+    }
+
+    private func parse(_ member: EnsembleMember, in roster: MemberRoster) throws(ZooKeeperError)
+        -> (configuration: ServerConfiguration, warnings: [String])
+    {
+        var settings = try Self.settings(for: Member(member.entry), options)
+        if desired != nil {
+            // The parser needs a list that names this server. The roster's list replaces it afterwards.
+            for peer in roster.list.members.filter({ $0.id != member.id }) + [member] {
+                let entry = peer.entry
+                settings["server.\(peer.id)"] = "\(HostText.joined(entry.host, entry.port + 1)):\(entry.port + 2)"
+            }
         }
         var (server, warnings) = try ServerConfiguration.parse(
-            settings: Self.settings(for: member, in: list, options), origin: "serverSettings",
-            dataDirectory: dataDirectory, id: list.id(of: member))
-        server.publishClientPorts { id in list.members[Int(id.rawValue) - 1].port }
+            settings: settings, origin: "serverSettings", dataDirectory: dataDirectory, id: member.id)
+        if let desired { server.embed(member, in: roster, desiring: desired) }
         guard client.tls == nil || server.servesClientTLS else {
             throw .invalid("the client uses TLS, so serverSettings needs ssl.keyStore.location")
         }
         if secrets.isEmpty {
             try Self.requireLoopback(server.listeningHosts)
         } else {
-            // The list is part of the servers' user name, so servers that disagree about the members refuse each other.
-            server.requireLogins(superUser: Self.superUser, peerUser: "member of \(connectString)", passwords: secrets)
+            server.requireLogins(superUser: Self.superUser, passwords: secrets)
         }
-        if list.members.count.isMultiple(of: 2) { warnings.append(Self.quorumWarning(count: list.members.count)) }
-        self.server = server
-        notices = warnings.map { ServerEvent(.warning, $0) }
-        notices.append(
-            ServerEvent(.info, "this replica is server \(list.id(of: member)), \(member), of \(connectString)"))
+        return (server, warnings)
     }
 
     private static func memberList(
@@ -103,9 +139,9 @@ struct ReplicaPlan: Sendable {
         throw .invalid("a secret is required, because other machines can reach \(host)")
     }
 
-    /// Returns all configuration keys of the local server.
+    /// Returns the configuration keys of the local server, apart from its list of servers.
     private static func settings(
-        for member: Member, in list: MemberList, _ options: EmbeddedEnsembleOptions
+        for member: Member, _ options: EmbeddedEnsembleOptions
     ) throws(ZooKeeperError) -> [String: String] {
         var settings = defaultSettings
         // A host name may not resolve yet, or may resolve to a loopback address on its own machine.
@@ -123,11 +159,6 @@ struct ReplicaPlan: Sendable {
         guard settings.updateValue("\(member.port)", forKey: speaksOnlyTLS ? "secureClientPort" : "clientPort") == nil
         else {
             throw .invalid("serverSettings cannot set secureClientPort, because the client uses TLS at \(member)")
-        }
-        guard options.role != .standalone else { return settings }
-        for peer in list.members {
-            settings["server.\(list.id(of: peer))"] =
-                "\(HostText.joined(peer.host, peer.quorumPort)):\(peer.electionPort)"
         }
         return settings
     }

@@ -13,8 +13,24 @@ package struct EnsembleOptions: Sendable {
     package var syncLimit: Int64 = 5
     /// The number of ticks for which a learner tries to reach its leader; `nil` means `initLimit`.
     package var connectToLeaderLimit: Int64?
+    package var membership = Membership.fixed
+
+    /// How the configuration changes at run time.
+    package enum Membership: Sendable {
+        case fixed
+        /// Clients may ask for changes.
+        case dynamic
+        /// The servers of an embedded ensemble change their members themselves. A server's id then depends on its list,
+        /// so it takes no vote from a server with another list, and learns of that list through a ``MemberPoll``.
+        case embedded
+    }
+
     /// Whether configurations may change at run time.
-    package var reconfigEnabled = false
+    package var reconfigEnabled: Bool {
+        get { membership != .fixed }
+        set { membership = newValue ? .dynamic : .fixed }
+    }
+    package var isEmbedded: Bool { membership == .embedded }
 
     // MARK: Heartbeats and leases
 

@@ -81,6 +81,7 @@ struct Member: Sendable {
     ) {
         if let epoch {
             candidacy.served()
+            membership.isConfirmed = true
             server.metrics.beganServing(as: role, now: now)
             elector.updateVote(peerEpoch: epoch, now: now)
         }
@@ -206,6 +207,8 @@ struct Member: Sendable {
     }
 
     // MARK: Membership
+
+    mutating func listen(at entry: PeerAddress) { membership.ownEntry = entry }
 
     mutating func adopt(_ next: EnsembleConfiguration) {
         membership.adopt(next)

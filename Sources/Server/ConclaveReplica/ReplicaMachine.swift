@@ -24,6 +24,8 @@ package struct ReplicaMachine: Sendable {
     private(set) var member: Member
     private(set) var role = ReplicaRole.settling
     private var healing = Healing()
+    /// The part that changes the members of an embedded ensemble; `nil` in any other server.
+    private(set) var keeper: MemberKeeper?
 
     /// Creates a member of an ensemble from the state that recovery has read from disk.
     ///
@@ -65,6 +67,13 @@ package struct ReplicaMachine: Sendable {
     /// Makes an empty server wait for every voter before it bootstraps an ensemble. Call it before
     /// ``ReplicaEvent/start``.
     package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
+
+    /// Makes a server with ``EnsembleOptions/isEmbedded`` work towards the desired members. Call it before
+    /// ``ReplicaEvent/start``, with what ``MemberRoster/start(_:stored:hasJoined:owner:)`` has returned.
+    package mutating func pursue(_ desired: DesiredMembers, as server: EnsembleMember, _ roster: MemberRoster) {
+        member.listen(at: server.entry)
+        keeper = MemberKeeper(desired, as: server, roster, member)
+    }
 
     // MARK: Input from clients and operators, whose writes proceed at the next ``ReplicaEvent/turn``
 
@@ -113,14 +122,19 @@ package struct ReplicaMachine: Sendable {
         case .snapshotWanted: member.snapshots.isDue = !member.isHealing
         case .stored(let report): stored(report)
         case .accepted(let link, let port): accepted(link, port)
+        case .dialled(.election, let token, let link) where MemberPoll.isToken(token):
+            keeper?.dialled(token, link, &member)
         case .dialled(.election, let server, let link): member.elector.dialled(link, to: server, now: now)
         case .dialled(_, let server, let link):
             if role.asLearner({ $0.dialled(server, link, now: now) }) != true {
                 member.close(link, "the role has ended")
             }
+        case .dialFailed(.election, let token, _) where MemberPoll.isToken(token): keeper?.dialFailed(token)
         case .dialFailed(.election, let server, let reason): member.elector.dialFailed(server, reason: reason, now: now)
         case .dialFailed(_, let server, let reason): role.asLearner { $0.dialFailed(server, reason: reason, now: now) }
-        case .closed(let link, .election): member.elector.closed(link, now: now)
+        case .closed(let link, .election):
+            keeper?.closed(link)
+            member.elector.closed(link, now: now)
         case .closed(let link, _): closed(link)
         case .drained(_, .election): break
         case .drained(let link, _):
@@ -134,7 +148,9 @@ package struct ReplicaMachine: Sendable {
     package mutating func received(_ bytes: Span<UInt8>, on link: LinkID, _ port: PeerPort, at moment: Moment) {
         member.advance(to: moment)
         let now = member.now
-        if port == .election {
+        if port == .election, keeper?.owns(link) == true {
+            answered(bytes, on: link)
+        } else if port == .election {
             member.elector.report(member.delays, lastWrite: member.log.lastWrite)
             member.elector.received(bytes, on: link, now: now)
         } else {
@@ -184,6 +200,7 @@ package struct ReplicaMachine: Sendable {
     package var nextDeadline: Instant {
         var deadline = min(member.server.nextDeadline, min(member.snapshotDeadline, member.storage.nextDeadline))
         deadline = min(deadline, min(member.elector.nextDeadline, member.candidacy.nextDeadline(now: member.now)))
+        if let round = keeper?.nextRound, !member.storage.isStopping { deadline = min(deadline, round) }
         switch role {
         case .leading(let box): return min(deadline, box.value.nextDeadline(member))
         case .learning(let box): return min(deadline, box.value.nextDeadline(member))
@@ -242,6 +259,10 @@ package struct ReplicaMachine: Sendable {
         member.server.tick(at: member.moment)
         member.storage.tick(now: now)
         if now >= member.elector.nextDeadline { member.elector.tick(now: now) }
+        if let round = keeper?.nextRound, now >= round, !member.storage.isStopping {
+            let synced = syncedServers
+            keeper?.beginRound(synced: synced, &member)
+        }
         switch role.phase {
         case .alone: return
         case .leading: leave(role.asLeader { $0.tick(&member) })
@@ -280,6 +301,7 @@ package struct ReplicaMachine: Sendable {
             }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
             leave("stopped serving: the history of server \(server) has replaced the history of this server")
+        case .polled(let report, let link): keeper?.asked(by: report, on: link, &member)
         case .repair(let message, let server): healing.received(message, from: server, &member)
         case .lookingSeen(let server):
             let delay = 3 * member.elector.roundTripMilliseconds + member.diskAllowanceMilliseconds
@@ -326,6 +348,23 @@ package struct ReplicaMachine: Sendable {
         role.withLearners { $0.closed(link, now: now) }
         role.asLeader { $0.refreshView(&member) }
         role.asLearner { $0.closed(link, now: now) }
+    }
+
+    // MARK: The members of an embedded ensemble
+
+    /// The servers that are up to date, if this server leads and may propose.
+    private var syncedServers: [ServerID]? {
+        guard case .leading(let box) = role, box.value.hub.machine.takesProposals else { return nil }
+        return box.value.hub.machine.syncedServers
+    }
+
+    private mutating func answered(_ bytes: Span<UInt8>, on link: LinkID) {
+        let synced = syncedServers
+        guard !member.storage.isStopping, let roster = keeper?.received(bytes, on: link, synced: synced, &member) else {
+            return
+        }
+        stop()
+        member.actions.append(.restart(roster))
     }
 
     // MARK: Storage

@@ -44,6 +44,8 @@ package enum ReplicaAction: Sendable {
     /// Persist a proposed configuration as pending. If it is the current configuration, the pending one has been
     /// abandoned.
     case announced(EnsembleConfiguration)
+    /// Persist this roster of an embedded server, and start the replica anew from it. The machine has stopped.
+    case restart(MemberRoster)
     /// Notify listeners that the server's role has changed.
     case roleChanged(ServingRole)
     case log(ServerEvent)

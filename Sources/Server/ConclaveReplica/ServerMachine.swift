@@ -219,6 +219,12 @@ package struct ServerMachine: Sendable {
 
     mutating func setEnsemble(_ view: EnsembleView) { pipeline.setEnsemble(view) }
 
+    /// Proposes new members without a client's request. Returns `false` if they cannot be proposed now.
+    mutating func propose(_ members: EnsembleConfiguration, at moment: Moment) -> Bool {
+        advance(to: moment)
+        return role == .leader && pipeline.propose(members)
+    }
+
     /// Sets the end of the leader's lease, and answers the syncs that arrived before it.
     /// - Returns: the current time if new syncs have arrived since the last call; otherwise `nil`.
     @discardableResult

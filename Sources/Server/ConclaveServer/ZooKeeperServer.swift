@@ -57,7 +57,7 @@ public final class ZooKeeperServer: Sendable {
     }
 
     /// Starts the server of an embedded ensemble. Unlike ``start(_:)``, this leaves the process's signal actions and
-    /// descriptor limit alone, and it refuses members that differ from the ``StoredMemberList``.
+    /// descriptor limit alone, and it ends without an error when its ``StoredMemberList`` needs a restart.
     package static func startEmbedded(_ configuration: ServerConfiguration) async throws(ZooKeeperError)
         -> ZooKeeperServer
     {

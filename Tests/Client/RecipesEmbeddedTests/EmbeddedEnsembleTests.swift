@@ -81,7 +81,7 @@ struct EmbeddedEnsembleTests {
         }
     }
 
-    @Test("A wrong member list can be corrected before the first quorum, but the list cannot change afterwards")
+    @Test("A wrong member list can be corrected before the first quorum, and a listed member cannot become a client")
     func changedList() async throws {
         try await Replicas.run { replicas in
             let members = replicas.members
@@ -92,11 +92,8 @@ struct EmbeddedEnsembleTests {
             try await replicas.startAll()
 
             await replicas.stop(0)
-            replicas.members.removeLast()
-            for role: EmbeddedEnsembleOptions.Role in [.member(members[0]), .client] {
-                let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0, role: role) }
-                #expect(error?.code == .badConfiguration)
-            }
+            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0, role: .client) }
+            #expect(error?.code == .badConfiguration)
         }
     }
 

@@ -40,12 +40,21 @@ struct ReleasedMembersTests {
         }
     }
 
-    @Test("A member refuses a list that differs from the stored one")
+    @Test("A member that is started with other members keeps the stored list and the id in its data")
     func otherMembers() async throws {
         try await Replicas.run { replicas in
             try copyDirectories(to: replicas, movesPorts: false)
-            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0) }
-            #expect(error?.code == .badConfiguration && error?.message.contains("conclave.servers") == true)
+            let file = replicas.directory(2) + "/conclave.servers"
+            // The stored entries differ from the desired ones, and avoid the example's fixed ports.
+            let list = zip(1..., replicas.members).map { id, entry in
+                let port = Int(entry.split(separator: ":")[1]) ?? 0
+                return "server.\(id)=localhost:\(port + 1):\(port + 2):participant;localhost:\(port)\n"
+            }.joined()
+            try (list + "version=0").write(toFile: file, atomically: false, encoding: .utf8)
+            replicas.members[2] = try replicas.newEntry()
+            try await replicas.start(2)
+            let expected = "#self=3 \(replicas.members[2])\n\(list)version=0"
+            #expect(try String(contentsOfFile: file, encoding: .utf8) == expected)
         }
     }
 }

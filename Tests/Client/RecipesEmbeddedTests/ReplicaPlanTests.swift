@@ -14,8 +14,11 @@ struct ReplicaPlanTests {
         _ members: [String] = Self.shops, secret: String? = Self.secret, on hostName: String = "shop-1",
         options: EmbeddedEnsembleOptions = .init()
     ) throws -> ReplicaPlan {
-        try ReplicaPlan(
+        let plan = try ReplicaPlan(
             members: members, dataDirectory: "/data #1", secret: secret, options: options, hostName: hostName)
+        // A replica with a new data directory throws this error.
+        if let error = plan.unlistedError { throw error }
+        return plan
     }
 
     private func expectRefusal(
@@ -40,6 +43,18 @@ struct ReplicaPlanTests {
         "A replica finds its entry by a short or a long host name",
         arguments: ["SHOP-1", "shop-1.shop", "shop-1.shop.prod.svc"])
     func hostName(name: String) throws { #expect(try plan(on: name).server?.ensemble?.myID?.rawValue == 2) }
+
+    @Test(
+        "A role names its member's host in any spelling that the list accepts, also at another port than 2181",
+        arguments: [
+            ("[fd00::10]:3181", "[fd00::10]"), ("[fd00::10]:3181", "FD00::10"), ("a.shop:3181", "a.shop\n"),
+            ("a.shop:3181", " A\r\n"),
+        ])
+    func spellings(entry: String, name: String) throws {
+        let members = [entry, "x.shop:3181", "y.shop:3181"]
+        #expect(try plan(members, options: .init(role: .member(name))).server?.ensemble?.myID?.rawValue == 1)
+        expectRefusal(naming: "told to be") { try plan(members, options: .init(role: .member("x.shop:4181"))) }
+    }
 
     @Test("Replicas that continue the members' numbering, or are told so, are clients")
     func clients() throws {

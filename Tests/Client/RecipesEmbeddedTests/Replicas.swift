@@ -15,7 +15,7 @@ final class Replicas {
     private(set) var clients: [Int: EnsembleClient] = [:]
     private(set) var events: [Int: Heard<ServerEvent>] = [:]
     private let folder: TemporaryDirectory
-    private let ports: [[ReservedPort]]
+    private var ports: [[ReservedPort]]
     private var tasks: [Int: Task<Void, Never>] = [:]
 
     static func run(_ body: (Replicas) async throws -> Void) async throws {
@@ -39,6 +39,14 @@ final class Replicas {
     }
 
     func directory(_ index: Int) -> String { "\(folder.path)/\(index)" }
+
+    /// Reserves the ports of a further member, and returns its entry.
+    func newEntry() throws -> String {
+        let reserved = try Self.consecutivePorts()
+        ports.append(reserved)
+        for port in reserved { try port.listen().close() }
+        return "127.0.0.1:\(reserved[0].number)"
+    }
 
     /// Starts a replica, and returns its client as soon as its body runs.
     ///

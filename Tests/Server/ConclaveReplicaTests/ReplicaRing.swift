@@ -287,6 +287,7 @@ struct ReplicaRing {
     private mutating func perform(_ action: ReplicaAction, of id: ServerID) {
         switch action {
         case .link(let action): perform(action, of: id)
+        case .restart: preconditionFailure("server \(id) is not embedded, and has asked for a restart")
         case .roleChanged(let role): if roles[Self.index(id)].last != role { roles[Self.index(id)].append(role) }
         case .log(let event): notes[id, default: []].append(event.message)
         case .adopt, .announced: break

@@ -41,6 +41,7 @@ struct SimulateArguments {
     var hasPlainLocks = false
     /// The ensemble grows and shrinks.
     var resizes = false
+    var hasRollouts = false
     /// Disks are damaged and replaced.
     var damagesDisks = false
     /// Every step is checked against the model of ZAB.
@@ -66,6 +67,7 @@ struct SimulateArguments {
         hasForeignParties = given.has(SimulateOption.foreign)
         triesLimits = given.has(SimulateOption.limits)
         resizes = given.has(SimulateOption.resize)
+        hasRollouts = given.has(SimulateOption.rollouts)
         damagesDisks = given.has(SimulateOption.damage)
         if let mode = given.text(SimulateOption.specification) {
             guard mode.isEmpty || mode == "only" else { throw UsageError("--specification takes `only`, or no value") }
@@ -128,7 +130,8 @@ struct SimulateArguments {
             throw UsageError("--operator does not go with \(other)")
         }
         if profiles.contains(where: { $0 == .physics || $0 == .slowDisks }),
-            recipes != nil || hasForeignParties || triesLimits || resizes || damagesDisks || servers ?? observers != nil
+            recipes != nil || hasForeignParties || triesLimits || resizes || hasRollouts || damagesDisks
+                || servers ?? observers != nil
         {
             throw UsageError("the profiles physics and slow-disks choose their servers and clients themselves")
         }
@@ -138,6 +141,10 @@ struct SimulateArguments {
         ]
         if isEmbedded, let other = options.first(where: notEmbedded.contains) {
             throw UsageError("--embedded does not go with \(other)")
+        }
+        let notWithRollouts = notEmbedded + ["--servers", "--foreign"]
+        if hasRollouts, let other = options.first(where: notWithRollouts.contains) {
+            throw UsageError("--rollouts does not go with \(other)")
         }
         if isEmbedded, servers ?? 3 < 3 { throw UsageError("--embedded needs at least three servers") }
         if resizes, servers != nil || observers != nil { throw UsageError("--resize chooses the servers itself") }
@@ -271,13 +278,14 @@ struct SimulateArguments {
         let (servers, observers, hasJudges) = (servers, observers, hasJudges)
         // That bug shows only there.
         let (resizes, damagesDisks) = (resizes, damagesDisks || planted == PlantedBug.votesWithEmptyDisk.rawValue)
-        return { [isServices] seed in
+        return { [isServices, hasRollouts] seed in
             var options: SimulationOptions = isServices ? .ofService(seed: seed) : .drawn(seed: seed)
             if profile == .physics { options = .withPhysics(seed: seed) }
             if profile == .slowDisks { options = .withSlowDisks(seed: seed) }
             options.hasJudges = hasJudges
             options.damagesDisks = damagesDisks
             if resizes { options.resize() }
+            if hasRollouts { options.rollOut() }
             if let servers {
                 options.servers = servers
                 options.observers = 0
@@ -301,6 +309,7 @@ struct SimulateArguments {
         if hasRefusals { command += " --refusals" }
         if hasPlainLocks { command += " --plain-locks" }
         if resizes { command += " --resize" }
+        if hasRollouts { command += " --rollouts" }
         if damagesDisks { command += " --damage" }
         if clientsMove { command += " --moves" }
         if hasForeignParties { command += " --foreign" }

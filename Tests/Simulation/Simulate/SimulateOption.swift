@@ -50,6 +50,9 @@ enum SimulateOption {
         help: "clients use recipes whose locks run without receipts, the local line and short listings")
     static let resize = OptionSpecification(
         "--resize", repeats: true, help: "the ensemble grows from one voter to three and five, and shrinks to three")
+    static let rollouts = OptionSpecification(
+        "--rollouts", repeats: true,
+        help: "rolling deploys add, remove and rename the members of an embedded ensemble, and are rolled back")
     static let damage = OptionSpecification(
         "--damage", repeats: true, help: "disks are damaged and replaced, besides the faults of the profile")
     static let withOperator = OptionSpecification(
@@ -80,7 +83,8 @@ enum SimulateOption {
         usage: "[OPTIONS]",
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
-            foreign, embedded, plainLocks, resize, damage, withOperator, enumerate, sequence, specification, explore,
+            foreign, embedded, plainLocks, resize, rollouts, damage, withOperator, enumerate, sequence, specification,
+            explore,
             seconds, planted,
         ])
 

@@ -16,7 +16,7 @@ package struct PeerAddress: Hashable, Sendable {
     }
 
     /// Parses `host:port`, where an IPv6 host is in brackets. Returns `nil` for any other text.
-    init?(_ text: Substring) {
+    package init?(_ text: Substring) {
         guard let colon = text.lastIndex(of: ":"), let port = Int(text[text.index(after: colon)...]),
             (0...65_535).contains(port)
         else { return nil }

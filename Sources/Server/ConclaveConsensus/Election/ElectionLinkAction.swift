@@ -12,6 +12,8 @@ package enum ElectionLinkAction: Equatable, Sendable {
     case close(LinkID)
     case message(ElectionNotification, from: ServerID)
     case repair(RepairMessage, from: ServerID)
+    /// The question of a ``MemberPoll`` has arrived, and awaits its answer on the same connection.
+    case polled(MemberReport, on: LinkID)
     /// A server has sent a pulse (a heartbeat on the election port), which shows that it is running.
     case pulse(from: ServerID)
     /// Reports whether a server is reachable. It is emitted on every change, and when the first dial fails.

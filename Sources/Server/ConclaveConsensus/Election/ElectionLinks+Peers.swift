@@ -95,6 +95,8 @@ extension ElectionLinks {
                     actions.append(.message(notification, from: server))
                 } else if let pulse = try? PeerHeartbeat(open[place].decoder.buffer, in: range) {
                     received(pulse, from: server, on: link, now: now)
+                } else if options.isEmbedded, let report = try? MemberReport(open[place].decoder.buffer, in: range) {
+                    actions.append(.polled(report, on: link))
                 } else if isDialled(server), let message = try? RepairMessage(open[place].decoder.buffer, in: range) {
                     actions.append(.repair(message, from: server))
                 }

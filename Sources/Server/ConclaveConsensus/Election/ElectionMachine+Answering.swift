@@ -50,6 +50,20 @@ extension ElectionMachine {
         }
     }
 
+    /// Whether a vote in an embedded ensemble carries neither this server's list nor the one that it knows as proposed.
+    /// The same id may then mean different replicas to the two servers.
+    func hasOtherList(_ notification: ElectionNotification) -> Bool {
+        options.isEmbedded && notification.configuration != configurationText
+            && pending?.text.utf8.elementsEqual(notification.configuration) != true
+    }
+
+    /// Answers a server that may only have missed the commit of this server's list, and then adopts it.
+    mutating func answerOlderList(_ notification: ElectionNotification, from server: ServerID, now: Instant) {
+        // A list that cannot be read gets no answer.
+        let list = try? EnsembleConfiguration(text: String(decoding: notification.configuration, as: UTF8.self))
+        if let list, list.version < configuration.version { receivedFromNonVoter(notification, server, now: now) }
+    }
+
     /// Adopts a newer configuration from a listed server's vote, if this server is looking and reconfiguration is
     /// enabled.
     ///

@@ -168,7 +168,8 @@ package struct ElectionMachine: Sendable {
         if server == silent { silent = nil }
         // A vote from between the sender's first election and its first epoch may be resent at any time, so it does not
         // reveal whether the sender has data now.
-        let revealsHistory = notification.state == .looking || notification.peerEpoch > 0
+        let isForeign = hasOtherList(notification)
+        let revealsHistory = !isForeign && (notification.state == .looking || notification.peerEpoch > 0)
         if revealsHistory, let index = peers.firstIndex(where: { $0.id == server }) { peers[index].hasSpoken = true }
         let wasOfAnother = greetings.isOfAnotherHistory(server)
         if isListed(server) { greetings.hear(notification, from: server) }
@@ -179,6 +180,7 @@ package struct ElectionMachine: Sendable {
         if let id = greetings.rival(in: notification.greeting) {
             return ignoreOtherHistory(server, of: id, notification, isNews: isListed(server) && !wasOfAnother, now: now)
         }
+        if isForeign { return answerOlderList(notification, from: server, now: now) }
         let isOutdated = learnsConfiguration(from: notification, sentBy: server, now: now)
         learnAboutHistory(notification, from: server, now: now)
         if isOutdated || refusesLoneLeader(notification, from: server) { return }

@@ -25,6 +25,8 @@ package struct Elector: Sendable {
         /// See ``ElectionAction/recoveredHistory(of:)``.
         case recoveredHistory(of: ServerID)
         case repair(RepairMessage, from: ServerID)
+        /// See ``ElectionLinkAction/polled(_:on:)``.
+        case polled(MemberReport, on: LinkID)
         /// See ``ElectionLinkAction/pulse(from:)``.
         case pulse(from: ServerID)
         case log(ServerEvent)
@@ -203,6 +205,7 @@ package struct Elector: Sendable {
         case .repair(let message, let server):
             // Ignore repair messages from a server with a different history, whose zxids denote different transactions.
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
+        case .polled(let report, let link): actions.append(.polled(report, on: link))
         case .pulse(let server):
             machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
             // The elector records now that it has met this server, so that the next failover does not wait for that

@@ -287,9 +287,9 @@ package struct LeaderMachine: Sendable {
         guard phase == .gatheringEpochs, hasSupport else { return }
         enter(.awaitingEpochAcks, now: now)
         actions.append(.saveAcceptedEpoch(epoch))
-        if options.reconfigEnabled, quorum.configuration.version == 0, pending == nil {
+        if options.reconfigEnabled, !options.isEmbedded, quorum.configuration.version == 0, pending == nil {
             // The first leader gives the configuration a version, so that it takes precedence over configurations that
-            // were never in force.
+            // were never in force. An embedded ensemble keeps version 0, which is all that release a745ac62 knows.
             quorum.propose(quorum.configuration.with(version: epochStart.rawValue), at: .zero)
         }
         for slot in learners.indices where learners[slot].stage == .introduced { sendLeaderInfo(slot, now: now) }

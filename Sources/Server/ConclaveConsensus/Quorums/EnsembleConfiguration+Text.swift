@@ -10,6 +10,8 @@ import ConclaveCore
 /// weight.1=1
 /// version=100000000
 /// ```
+///
+/// An embedded ensemble adds the line `#retired=N` for ``highestRetiredID``, which other readers take for a comment.
 extension EnsembleConfiguration {
     /// The limit on a configuration's text in UTF-8 bytes, which is the most that a vote can carry.
     package static let maximumTextBytes = 524_288
@@ -33,6 +35,7 @@ extension EnsembleConfiguration {
         }
         try self.init(
             members: parser.members, groups: parser.groups, weights: parser.weights, version: parser.version ?? 0)
+        highestRetiredID = parser.retired
     }
 
     /// The text as Apache ZooKeeper prints it, sorted by id and without a newline after the version.
@@ -40,7 +43,7 @@ extension EnsembleConfiguration {
 
     /// The text without its version line, as dynamic configuration files store it. Every line ends with a newline.
     package var textWithoutVersion: String {
-        var text = ""
+        var text = highestRetiredID.map { "\(TextParser.retiredPrefix)\($0)\n" } ?? ""
         for member in members { text += "server.\(member.id)=\(member.specification)\n" }
         for group in groups {
             text += "group.\(group.id)=" + group.members.map(\.description).joined(separator: ":") + "\n"
@@ -51,12 +54,18 @@ extension EnsembleConfiguration {
 
     /// Collects the lines of one text.
     private struct TextParser {
+        static let retiredPrefix = "#retired="
+
         var members: [EnsembleMember] = []
         var groups: [Group] = []
         var weights: [Weight] = []
         var version: Int64?
+        var retired: ServerID?
 
         mutating func read(_ line: Substring) throws(EnsembleConfigurationError) {
+            if let id = Self.rest(of: line, behind: Self.retiredPrefix).flatMap({ Int64($0) }) {
+                retired = ServerID(rawValue: id)
+            }
             guard let first = line.first, first != "#", first != "!" else { return }
             guard let equals = line.firstIndex(of: "=") else { throw .malformed("a line looks like KEY=VALUE") }
             let key = Self.trimmed(line[..<equals])

@@ -40,6 +40,8 @@ package struct EnsembleConfiguration: Equatable, Sendable {
     package let weights: [Weight]
     /// The zxid of the reconfiguration that created this configuration; 0 if it was never changed.
     package var version: Int64
+    /// The highest id that an embedded ensemble has removed, so that no later member gets it again.
+    package var highestRetiredID: ServerID?
     /// Servers that vote, sorted.
     package let voters: [ServerID]
     /// The ids of the observers, sorted.

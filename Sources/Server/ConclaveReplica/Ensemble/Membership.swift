@@ -13,6 +13,10 @@ struct Membership: Sendable {
     private(set) var isJoining: Bool
     /// Whether a single voter runs standalone. If so, a reconfiguration must leave at least two voters.
     let standaloneEnabled: Bool
+    /// Whether this server has led or followed under these lists since it started.
+    var isConfirmed = false
+    /// The entry at which an embedded server listens.
+    var ownEntry: PeerAddress?
     private let myID: ServerID
 
     init(
@@ -28,6 +32,13 @@ struct Membership: Sendable {
     /// The members of the current and the pending configuration.
     var members: [EnsembleMember] { configuration.members + (pending?.members ?? []) }
     var otherVoters: [ServerID] { (configuration.voters + (pending?.voters ?? [])).filter { $0 != myID } }
+
+    /// Whether this server is a newcomer whose id `next` gives to another replica. Newcomers choose their ids, so those
+    /// of two different rollouts can have the same one.
+    func isDisplaced(by next: EnsembleConfiguration) -> Bool {
+        guard let ownEntry, configuration.member(myID) == nil, let listed = next.member(myID) else { return false }
+        return listed.entry != ownEntry
+    }
 
     mutating func adopt(_ next: EnsembleConfiguration) {
         configuration = next

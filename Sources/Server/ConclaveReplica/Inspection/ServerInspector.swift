@@ -180,7 +180,10 @@ extension ReplicaMachine {
 
     /// See ``Membership``.
     package var configuration: EnsembleConfiguration { member.membership.configuration }
-    package var listedMembers: [EnsembleMember] { member.membership.members }
+    /// The servers that may connect. In an embedded ensemble they include the newcomers.
+    package var listedMembers: [EnsembleMember] {
+        member.membership.members + (keeper?.unlisted(beside: member.membership) ?? [])
+    }
     package var isJoining: Bool { member.membership.isJoining }
 
     /// The last applied zxid when the server last began to serve clients, and when it last stopped.

@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveTree
 import ConclaveWire
@@ -89,6 +90,13 @@ struct CommitPipeline: Sendable {
         let body = request.body.reader
         return preparer.prepare(request.operation, body, session: request.session, cxid: request.cxid, identities, tree)
             .oversize
+    }
+
+    /// Turns the server's own change of the members into a transaction, and returns whether that was possible.
+    mutating func propose(_ members: EnsembleConfiguration) -> Bool {
+        guard preparer.reconfigure(to: members, tree) else { return false }
+        prepared(for: .noClient)
+        return true
     }
 
     mutating func refuse(_ code: ZooKeeperError.Code, session: SessionID, cxid: Int32) {

@@ -180,9 +180,31 @@ struct Preparer: Sendable {
         guard let view = ensemble else { throw Refusal(.unimplemented) }
         let wish = Reconfiguration(joining: joining, leaving: leaving, newMembers: members, expectedVersion: version)
         let changed = try view.changed(by: wish, at: header.zxid, needsClientPorts: !options.access.hasSecurePort)
+        let path = Self.configurationPath
+        let found = try find(path.utf8.span, tree)
+        try require(.write, on: found.node, identities)
+        install(changed, in: found)
+    }
+
+    /// Prepares a change of the members that the server itself has decided on.
+    /// - Returns: `false` while another change is under way; there is no transaction then.
+    mutating func reconfigure(to members: EnsembleConfiguration, _ tree: DataTree) -> Bool {
+        let path = Self.configurationPath
+        // The zxid becomes the version, which must rise. The node is built in, so finding it does not fail.
+        guard let view = ensemble, view.lastSeen.version == view.configuration.version,
+            lastZxid.rawValue >= view.configuration.version, let found = try? find(path.utf8.span, tree)
+        else { return false }
+        begin(.none, cxid: 0)
+        install(members.with(version: header.zxid.rawValue), in: found)
+        return true
+    }
+
+    /// Finishes the current transaction as a reconfiguration, given the configuration's node.
+    private mutating func install(_ changed: EnsembleConfiguration, in found: (place: PendingChanges.Place, node: Node))
+    {
         let (path, text) = (Self.configurationPath, Array(changed.text.utf8))
-        var (place, node) = try find(path.utf8.span, tree)
-        try require(.write, on: node, identities)
+        let place = found.place
+        var node = found.node
         (node.stat.version, node.stat.mzxid, node.stat.mtime) = (-1, header.zxid, header.timeMilliseconds)
         pending.setData(text.span, of: &node, at: path.utf8.span)
         pending.record(node, at: place, by: header.zxid)

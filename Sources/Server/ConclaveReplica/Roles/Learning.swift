@@ -268,6 +268,9 @@ struct Learning: Sendable {
             member.log.appendToSnapshot(proposal)
         case .writeSnapshot: member.storage.add(.replaceHistory)
         case .digestsHold(let zxid): member.server.withTree { $0.ignoreDigests(through: zxid) }
+        case .announced(let next) where member.membership.isDisplaced(by: next),
+            .adopt(let next) where member.membership.isDisplaced(by: next):
+            return "stopped following the leader: its list gives this server's id to another replica"
         case .announced(let next): if next.version > member.membership.configuration.version { member.expect(next) }
         case .adopt(let next):
             member.adopt(next)

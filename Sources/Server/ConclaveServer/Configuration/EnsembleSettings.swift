@@ -84,13 +84,28 @@ package struct EnsembleSettings: Sendable {
     // MARK: Origin
 
     /// The files from which these settings were read. If this is `nil`, reconfigurations are not written to any file.
-    package var files: ConfigurationFiles?
+    package var files: ConfigurationFiles? {
+        get { if case .files(let files) = source { files } else { nil } }
+        set { source = newValue.map(Source.files) }
+    }
+    /// What only the server of an embedded ensemble has.
+    var embedded: EmbeddedMember? {
+        get { if case .roster(let member) = source { member } else { nil } }
+        set { source = newValue.map(Source.roster) }
+    }
+    private var source: Source?
     /// The location of each key as `file:line`, for error messages.
     var places: [String: String] = [:]
     /// The member whose `server.N` line has already been applied to the rest of the server's configuration.
     var settledID: ServerID?
     /// Whether the client port and address were set explicitly, in which case the server list must not contradict them.
     var isChosen = (clientPort: true, clientAddress: false)
+
+    /// Where the server list has come from, and where changes of it are stored.
+    private enum Source {
+        case files(ConfigurationFiles)
+        case roster(EmbeddedMember)
+    }
 
     package init(configuration: EnsembleConfiguration, myID: ServerID? = nil) {
         self.configuration = configuration
@@ -102,8 +117,8 @@ package struct EnsembleSettings: Sendable {
 }
 
 extension EnsembleSettings {
-    /// This server's entry in the server list.
-    package var me: EnsembleMember? { myID.flatMap(configuration.member) }
+    /// This server's entry in the server list. An embedded server may listen elsewhere, or not be listed yet.
+    package var me: EnsembleMember? { embedded?.listener ?? myID.flatMap(configuration.member) }
 
     /// The addresses on which this server listens for other servers, with IPv6 hosts unbracketed. The list is empty
     /// until the server's id is known.
@@ -132,7 +147,7 @@ extension EnsembleSettings {
         options.initLimit = Int64(initLimitTicks)
         options.syncLimit = Int64(syncLimitTicks)
         options.connectToLeaderLimit = connectToLeaderLimitTicks.map { Int64($0) }
-        options.reconfigEnabled = reconfigEnabled
+        options.membership = embedded != nil ? .embedded : reconfigEnabled ? .dynamic : .fixed
         options.observerPort = observerPort
         options.handshakeTimeoutMilliseconds = handshakeTimeoutMilliseconds.map { Int64($0) }
         let sizes = SizeLimits(requestBytes: maximumFrameBytes, extraBytes: extraPacketBytes)

@@ -43,6 +43,8 @@ final class ServerDriver {
     private(set) var securePort: Int?
     private var isStopping = false
     private var isKilled = false
+    /// The error with which the driver itself has ended the server.
+    private var failure: ZooKeeperError?
     /// Called on every change of role, so that tasks can wait until the server is serving.
     var onRole: ((ServingRole) -> Void)?
     let log: ServerLog
@@ -87,6 +89,7 @@ final class ServerDriver {
                 outputLimitBytes: replica.options.learnerQueueBytes, security: security.peers,
                 gatekeeper: security.gatekeeper, members: { [weak self] in self?.replica.listedMembers ?? [] },
                 delegate: self)
+            peers.embeddedLogin = ensemble.embedded?.login
             peers.sever(from: severed)
             for (port, socket) in sockets.peers { try peers.listen(socket, for: port) }
             self.peers = peers
@@ -162,7 +165,7 @@ final class ServerDriver {
         peers?.close()
         // A killed server logs nothing more, like a killed process.
         if error == nil, !isKilled { note(.info, "stopped", .stopped) }
-        finishAudit { [ended] in ended(error) }
+        finishAudit { [ended, failure] in ended(error ?? failure) }
     }
 
     // MARK: Storage
@@ -211,6 +214,30 @@ final class ServerDriver {
         finish(failure)
     }
 
+    /// Changes and stores the roster of an embedded server. The write blocks the event loop, so that nothing which
+    /// depends on it is sent or logged first. A server that cannot store its roster shuts down.
+    func changeRoster(_ change: (inout MemberRoster) -> Void) {
+        guard !isStopping, var roster = configuration.ensemble?.embedded?.roster else { return }
+        change(&roster)
+        configuration.ensemble?.embedded?.roster = roster
+        peers?.embeddedLogin = configuration.ensemble?.embedded?.login
+        do {
+            try StoredMemberList(inDataDirectory: configuration.dataDirectory).save(roster)
+        } catch {
+            note(.error, "the members could not be stored, the server shuts down: \(error)", .failed)
+            failure = error
+            kill()
+        }
+    }
+
+    /// Ends an embedded server without an error, so that its replica starts again from the roster.
+    private func restart(with roster: MemberRoster) {
+        changeRoster { $0 = roster }
+        // The stopping server may still hear of lists, which must not reach the new roster.
+        configuration.ensemble?.embedded = nil
+        loop.schedule(at: loop.now) { [weak self] in self?.stop() }
+    }
+
     // MARK: The end of a turn
 
     private func endTurn() {
@@ -255,6 +282,7 @@ final class ServerDriver {
         case .link(let action): peers?.perform(action)
         case .adopt(let configuration): store(configuration, isInForce: true)
         case .announced(let configuration): store(configuration, isInForce: false)
+        case .restart(let roster): restart(with: roster)
         case .roleChanged(let role):
             note(.debug, "role: \(role)", role.hasQuorum ? .serving : .other)
             onRole?(role)

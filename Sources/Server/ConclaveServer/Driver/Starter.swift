@@ -46,7 +46,6 @@ enum Starter {
             if hooks.isEmbedded {
                 // The server's threads inherit this mask, so a failed write returns an error without ending the process.
                 Signals.blockInThisThread([.brokenPipe, .fileTooLarge])
-                try StoredMemberList(inDataDirectory: configuration.dataDirectory).checkAndStore(configuration)
             } else {
                 Signals.ignoreBrokenPipe()
                 _ = ProcessStatistics.raiseDescriptorLimit()
@@ -123,6 +122,9 @@ enum Starter {
                     now: SystemClock.now())
             }
         if configuration.ensemble?.beginsWithAllVoters == true { replica.beginOnlyWithAllVoters() }
+        if let embedded = configuration.ensemble?.embedded {
+            replica.pursue(embedded.desired, as: embedded.server, embedded.roster)
+        }
         replica.assess(data.found)
         let driver = ServerDriver(
             loop: loop, configuration: configuration, security: security, audit: audit, replica: replica, log: log,

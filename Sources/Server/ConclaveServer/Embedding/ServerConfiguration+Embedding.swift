@@ -30,32 +30,34 @@ extension ServerConfiguration {
         return (configuration, warnings)
     }
 
-    /// Adds the members' client ports to the server list, so that the console can ask every member for its status. The
+    /// Makes this configuration, which was parsed for `server`, follow a roster.
+    ///
+    /// The roster's lists name the members' client ports, so that the console can ask every member for its status. The
     /// server's own ports stay as they were parsed.
-    package mutating func publishClientPorts(_ port: (ServerID) -> Int) {
-        guard var members = ensemble?.configuration.members else { return }
-        for index in members.indices {
-            members[index].clientHost = members[index].addresses.first?.host
-            members[index].clientPort = port(members[index].id)
-        }
-        // Client addresses cannot make a valid list invalid.
-        if let list = try? EnsembleConfiguration(members: members) { ensemble?.configuration = list }
+    package mutating func embed(_ server: EnsembleMember, in roster: MemberRoster, desiring desired: DesiredMembers) {
+        guard var settings = ensemble else { return }
+        (settings.configuration, settings.pending) = (roster.list, roster.pending)
+        settings.embedded = EmbeddedMember(
+            desired, as: server, roster, listensEverywhere: settings.listensOnAllAddresses)
+        ensemble = settings
     }
 
     /// Returns a key without the optional prefix `zookeeper.`.
     package static func plainKey(_ key: String) -> String { ConfigurationKey.plain(key) }
 
-    /// Requires clients and other servers to log in with SASL, and keeps the passwords in memory.
+    /// Requires clients and other servers to log in with SASL, and keeps the passwords in memory. A member of an
+    /// ensemble must have been embedded first.
     ///
     /// - Parameters:
     ///   - superUser: the name under which clients log in.
-    ///   - peerUser: the name under which servers log in to each other.
-    ///   - passwords: the passwords that are valid for both names. This server presents the first one to its peers.
-    package mutating func requireLogins(superUser: String, peerUser: String, passwords: [String]) {
+    ///   - passwords: the passwords of clients and servers. This server presents the first one to its peers.
+    package mutating func requireLogins(superUser: String, passwords: [String]) {
         security.logins = passwords.map { Login(user: superUser, password: $0) }
         security.superUsers.append(superUser)
         security.requiresSASL = true
-        ensemble?.security.logins = passwords.map { Login(user: peerUser, password: $0) }
+        guard let names = ensemble?.embedded?.login else { return }
+        let users = names.own == names.lasting ? [names.own] : [names.own, names.lasting]
+        ensemble?.security.logins = users.flatMap { user in passwords.map { Login(user: user, password: $0) } }
         ensemble?.security.offersLogin = true
         ensemble?.security.logsIn = true
         ensemble?.security.requiresLogin = true

@@ -1,12 +1,15 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveSystem
+import ConclaveWire
 
 /// The member list that an embedded server records in its data directory.
 ///
-/// An application passes the list anew at every start. If a rollout could change it, the old and the new list could
-/// each have a majority, and both sides would grant the same locks. All methods block on file I/O.
+/// An application passes its members anew at every start. If a restart could change the list, the old and the new list
+/// could each have a majority, so the stored list rules until the ensemble commits another. All methods block on file
+/// I/O.
 package struct StoredMemberList {
     private let directory: String
     private let files: ConfigurationFiles
@@ -30,10 +33,8 @@ package struct StoredMemberList {
     /// Whether the server in this directory has ever led or followed, even if its data has since been set aside.
     package var hasJoinedEnsemble: Bool {
         do {
-            let epoch = try ConfigurationFiles.read(PathText.join(dataFolder, FileName.currentEpoch))
-            if let epoch, epoch != Array("0".utf8) { return true }
             var stopped = StoppedDirectory(disk: FileDisk(), dataDirectory: directory, logDirectory: directory)
-            return try stopped.history().mark.hasJoined
+            return try stopped.hasJoined()
         } catch {
             // An unreadable epoch may belong to a history, so keep protecting it.
             return true
@@ -66,36 +67,59 @@ package struct StoredMemberList {
                 + "empty \(directory). See docs/library/Embedding.md#move-to-dedicated-servers")
     }
 
-    /// The error for a replica whose members, or whose own membership, differ from the stored list.
-    package var changeRefusal: ZooKeeperError {
-        ZooKeeperError(
-            .badConfiguration,
-            message: "this replica is one of the members in \(files.main), and a rolling restart cannot change them "
-                + "safely; pass the previous list and role, or see docs/library/Embedding.md#change-the-members")
+    /// Throws if the data has been moved away, so that no server may start here.
+    package func checkNotMoved() throws(ZooKeeperError) { if isDataMoved { throw moveRefusal } }
+
+    /// Decides how the replica starts, and stores that; see `RosterStore`.
+    ///
+    /// - Parameter createsDirectory: whether a missing data directory is created.
+    /// - Returns: the server to run with its roster, or `nil` if the replica is a client; and where the data of a
+    ///   server that has left the ensemble was put, if that has just happened.
+    /// - Throws: `.badConfiguration` if the directory belongs to another member or its data has been moved away, and
+    ///   `.storageFailure`.
+    package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool) throws(ZooKeeperError)
+        -> (server: (EnsembleMember, MemberRoster)?, setAsideIn: String?)
+    {
+        try checkNotMoved()
+        if !exists { try createFolders(createsDirectory: createsDirectory) }
+        var store = store(logDirectory: logDirectory)
+        let start: MemberRoster.Start
+        do {
+            let lock = try DirectoryLock(directory)
+            defer { withExtendedLifetime(lock) {} }
+            start = try store.start(desired)
+        } catch {
+            throw ZooKeeperError(.storageFailure, path: directory, message: "\(error)")
+        }
+        switch start {
+        case .client: return (nil, store.setAsideIn)
+        case .server(let server, let roster): return ((server, roster), store.setAsideIn)
+        case .refused(let owner):
+            let whose = owner.map { "the member \($0), which is still listed" } ?? "one of the members in \(files.main)"
+            throw ZooKeeperError(
+                .badConfiguration,
+                message: "\(directory) holds the data of \(whose); correct the role or the directory of this replica, "
+                    + "or see docs/library/Embedding.md#change-the-members")
+        }
     }
 
-    /// Records the configured list. Throws if the server has already joined an ensemble that has other members, or if
-    /// its data has been moved away.
-    func checkAndStore(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
-        guard !isDataMoved else { throw moveRefusal }
-        guard let list = configuration.ensemble?.configuration else { return }
-        if !exists { try createFolders(configuration) }
-        let stored: EnsembleConfiguration?
-        do throws(ZooKeeperError) {
-            stored = try ConfigurationSource.list(in: files.main)
-        } catch {
-            throw ZooKeeperError(.storageFailure, message: error.message)
+    /// Stores the roster of a running server.
+    func save(_ roster: MemberRoster) throws(ZooKeeperError) {
+        var store = store(logDirectory: directory)
+        do { try store.save(roster) } catch {
+            throw ZooKeeperError(.storageFailure, path: error.file, message: error.description)
         }
-        guard stored?.members != list.members else { return }
-        guard stored == nil || !hasJoinedEnsemble else { throw changeRefusal }
-        try files.activate(list, clients: .kept)
+    }
+
+    private func store(logDirectory: String) -> RosterStore<FileDisk> {
+        RosterStore(disk: FileDisk(createsPrivateFolders: true), dataDirectory: directory, logDirectory: logDirectory)
     }
 
     /// Creates the folder of the data durably, so that ``isDataMoved`` is false after a first start that fails.
-    private func createFolders(_ configuration: ServerConfiguration) throws(ZooKeeperError) {
+    private func createFolders(createsDirectory: Bool) throws(ZooKeeperError) {
         var disk = FileDisk(createsPrivateFolders: true)
         do {
-            if configuration.createsDirectories { try disk.createDirectory(directory) }
+            if createsDirectory { try disk.createDirectory(directory) }
             guard try disk.exists(directory) else { return }
             var volume = Volume(disk: disk)
             try volume.createDurableDirectory(dataFolder)

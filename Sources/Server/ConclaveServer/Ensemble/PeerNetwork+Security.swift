@@ -6,6 +6,7 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 import ConclaveTree
+import ConclaveWire
 
 /// Authenticates a connection between servers before it is used: first TLS, then SASL, then a check against the server
 /// list.
@@ -65,6 +66,9 @@ extension PeerNetwork {
             link.stage = .refused
             refuse(link.connection.peerAddress, at: link.port, reason)
             link.connection.finish(timeoutMilliseconds: 500)
+        case .passed(ElectionHandshake.anonymous, let bytes) where link.port == .election && embeddedLogin != nil:
+            // A poll claims no member's id and has no vote, so its login is all that it needs.
+            pass(link, as: ElectionHandshake.anonymous, received: bytes)
         case .passed(let server, let bytes):
             let isCertified = link.tls.flatMap { tls in tls.peer.map { _ in tls.isPeer(at:) } }
             if let reason = security.admission.objection(to: server, among: members(), isCertified: isCertified) {
@@ -125,8 +129,12 @@ extension PeerNetwork {
     }
 
     func logIn(on link: PeerLink, to server: ServerID) {
-        link.server = server
-        if let own = security.own {
+        let isPoll = MemberPoll.isToken(server)
+        if !isPoll { link.server = server }
+        if var own = security.own {
+            if let names = embeddedLogin {
+                own = Login(user: isPoll ? names.lasting : names.own, password: own.password)
+            }
             link.stage = .loggingIn(PeerLogin(link.port, conversation(link), as: own), closesThen: false)
             limitTime(of: link)
         }

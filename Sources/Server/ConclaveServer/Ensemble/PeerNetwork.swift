@@ -40,6 +40,8 @@ final class PeerNetwork {
     var unauthenticated: [PeerLink] = []
     /// The processes that run the other members. Only embedded servers that have a secret track them.
     var instances: PeerInstances?
+    /// The names under which an embedded server logs in. It is `nil` in any other server, which answers no polls.
+    var embeddedLogin: EmbeddedMember.LoginNames?
     /// Suppresses repeated warnings. The key combines the message and the peer's host.
     private var complaints = PeerFaultLimiter<String>()
     /// An overall rate limit on warnings, because unauthenticated connections can come from any number of hosts.

@@ -27,6 +27,8 @@ extension ServerDriver: PeerNetworkDelegate {
     func store(_ next: EnsembleConfiguration, isInForce: Bool) {
         let isCurrent = isInForce || next.version == replica.configuration.version
         note(.info, "configuration \(String(next.version, radix: 16)) is \(isCurrent ? "in force" : "proposed")")
+        changeRoster { if isInForce { $0.adopt(next) } else { $0.expect(next) } }
+        if isInForce, configuration.ensemble?.embedded != nil { note(.info, "the members are now \(next.entryText)") }
         guard let ensemble = configuration.ensemble, ensemble.reconfigEnabled, let files = ensemble.files else {
             return
         }

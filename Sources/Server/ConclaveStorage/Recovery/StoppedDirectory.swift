@@ -44,6 +44,24 @@ package struct StoppedDirectory<D: Disk> {
         try MemberFiles<D>(directory).readIntactEpoch(FileName.currentEpoch, &volume)
     }
 
+    /// The highest epoch that the server has promised or adopted with the present files.
+    package mutating func highestStoredEpoch() throws(StorageError) -> Int64 {
+        try max(acceptedEpoch(), currentEpoch())
+    }
+
+    /// Whether a server has ever led or followed in this directory, even if its data has since been set aside.
+    package mutating func hasJoined() throws(StorageError) -> Bool {
+        // An epoch that cannot be parsed may belong to a history, so it counts.
+        let epoch = try volume.readSmallFile(directory.snapshotPath(FileName.currentEpoch))
+        if let epoch, epoch != Array("0".utf8) { return true }
+        return try history().mark.hasJoined
+    }
+
+    /// The id of the server that has written the files, or `nil` if they do not record it.
+    package mutating func owner() throws(StorageError) -> Int64? {
+        try MemberRecord.read(in: directory.snapshots, &volume)?.server
+    }
+
     /// The epoch of the files if they are still as a restore or `recover` has written them, and otherwise `nil`.
     package mutating func restoredEpoch() throws(StorageError) -> Int64? {
         guard let record = try history().record, record.deployment != .alone, record.epoch > 0,

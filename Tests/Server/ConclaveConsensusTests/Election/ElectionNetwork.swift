@@ -127,7 +127,7 @@ struct ElectionNetwork {
         while let actions = electors[id]?.takeActions(), !actions.isEmpty {
             for action in actions {
                 switch action {
-                case .pulse: break
+                case .pulse, .polled: break
                 case .foundHistory, .heardAllVoters, .otherHistory, .recoveredHistory, .repair:
                     Issue.record("all servers are whole")
                 case .link(.dial(_, let to, _)): dial(from: id, to: to.rawValue)

@@ -159,7 +159,7 @@ final class OperatedEnsemble {
         case .log(let event):
             server.said.append(event)
             note("S\(server.id) \(event.level): \(event.message)")
-        case .adopt, .announced, .roleChanged: break
+        case .adopt, .announced, .restart, .roleChanged: break
         }
     }
 

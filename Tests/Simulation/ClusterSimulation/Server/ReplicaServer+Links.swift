@@ -90,8 +90,13 @@ extension ReplicaServer {
 
     mutating func perform(_ action: LinkAction, _ world: inout World) {
         switch action {
-        case .dial(let port, let server, _):
-            let link = world.dial(Int(server.rawValue) - 1, port.port)
+        case .dial(let port, let server, let addresses):
+            guard roster == nil || !addresses.isEmpty else {
+                replica?.handle(.dialFailed(port, server, reason: "no address"), at: Self.moment(world, planted))
+                return
+            }
+            let host = roster == nil ? Int(server.rawValue) - 1 : Rollout.Name(addresses[0].host).host
+            let link = world.dial(host, port.port)
             peers[LinkID(rawValue: link.rawValue)] = Peer(link: link, port: port, dialled: server)
         case .send(let id, let bytes), .sendLater(let id, let bytes):
             guard let peer = peers[id] else { return }

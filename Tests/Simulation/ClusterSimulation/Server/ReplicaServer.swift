@@ -98,6 +98,8 @@ package struct ReplicaServer: SimulatedServer {
     var oldApache: OldApacheServer?
     var mischief = Mischief()
     var resizer = Resizer()
+    /// What the replica has stored about its members, in runs with rollouts.
+    var roster: MemberRoster?
 
     package var disk: SimulatedDisk {
         get { performer?.store.disk.disk ?? lostDisk }
@@ -129,13 +131,18 @@ package struct ReplicaServer: SimulatedServer {
         if setup.checksSpecification { attachSpecification(&world) }
         let seed = world.random.next()
         if let first = setup.firstDisk, Self.isNew(disk) { disk = first }
+        let desired = Self.desiredMembers(world)
+        if let desired, !openRoster(desired, on: &disk, &world) {
+            lostDisk = disk
+            return
+        }
         let isForgotten = setup.planted == .startsEmpty && seed % 8 == 0
         var recovery = Recovery(
             disk: PlantedDisk(isForgotten ? SimulatedDisk() : disk, planted: setup.planted), dataDirectory: "/data",
             logDirectory: "/data",
             options: cluster.storage(id, seed: seed))
         do throws(StorageError) {
-            try start(&recovery, setup, seed: seed, &world)
+            try start(&recovery, setup, desired, seed: seed, &world)
         } catch {
             lostDisk = recovery.disk.disk
             stop(error, lostDisk, &world)
@@ -149,9 +156,14 @@ package struct ReplicaServer: SimulatedServer {
     }
 
     private mutating func start(
-        _ recovery: inout Recovery<PlantedDisk>, _ setup: Setup, seed: UInt64, _ world: inout World
+        _ recovery: inout Recovery<PlantedDisk>, _ setup: Setup, _ desired: DesiredMembers?, seed: UInt64,
+        _ world: inout World
     ) throws(StorageError) {
-        let ensemble = cluster.ensemble(id, planted)
+        var (ensemble, serverOptions) = (cluster.ensemble(id, planted), cluster.server(id, hashSeed: seed))
+        if let own = roster?.server?.id {
+            (ensemble.myID, ensemble.membership) = (own, .embedded)
+            serverOptions.serverID = UInt8(truncatingIfNeeded: own.rawValue)
+        }
         var treeOptions = TreeOptions()
         treeOptions.hashSeed = seed
         var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogCount + 1)
@@ -160,10 +172,11 @@ package struct ReplicaServer: SimulatedServer {
         if cluster.servers == 1 {
             (store, found) = try recovery.openStandalone(into: &loader)
         } else {
-            (store, found) = try recovery.open(member: id.rawValue, into: &loader)
+            (store, found) = try recovery.open(member: ensemble.myID.rawValue, into: &loader)
         }
         let (recovered, epochs) = (found.recovered, found.epochs)
-        let stored = Resizer.configurations(on: store.disk.disk)
+        var stored = Resizer.configurations(on: store.disk.disk)
+        if let roster { stored = (roster.list, roster.pending) }
         if let mismatch = loader.digestMismatches.first {
             world.fail("equal histories give equal states", "replaying \(mismatch.zxid) gave another digest")
         }
@@ -171,7 +184,7 @@ package struct ReplicaServer: SimulatedServer {
         observe(found, &world)
         world.tap(.started(acceptedEpoch: epochs.accepted, currentEpoch: epochs.current, last: lastLogged))
         let server = ServerMachine(
-            options: cluster.server(id, hashSeed: seed), tree: loader.tree, commandWords: [ServerChecks.word],
+            options: serverOptions, tree: loader.tree, commandWords: [ServerChecks.word],
             at: Moment(world.now, world.wall))
         var replica =
             if cluster.servers == 1 {
@@ -186,7 +199,8 @@ package struct ReplicaServer: SimulatedServer {
                     hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) }, now: world.now)
             }
         if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
-        if setup.beginsWithAllVoters { replica.beginOnlyWithAllVoters() }
+        if setup.beginsWithAllVoters || roster != nil { replica.beginOnlyWithAllVoters() }
+        if let desired, let roster, let own = roster.server { replica.pursue(desired, as: own, roster) }
         replica.assess(found)
         performer = StoragePerformer(store, for: replica)
         companion = performer?.forBackgroundJobs(on: PlantedDisk(SimulatedDisk(), planted: nil))
@@ -240,7 +254,7 @@ package struct ReplicaServer: SimulatedServer {
     mutating func work(_ world: inout World) {
         hasClientWork = true
         while let actions = turn(&world) {
-            for action in actions { perform(action, &world) }
+            for action in actions where isRunning { perform(action, &world) }
             observeApplied(&world)
             serveClients(&world)
         }
@@ -252,6 +266,9 @@ package struct ReplicaServer: SimulatedServer {
         guard cluster.hasPhysics, let total = replica?.workNanoseconds else { return }
         world.work(nanoseconds: Int64((total - exchange(&worked, with: total)) * Physics.scale))
     }
+
+    /// Whether the server has neither failed nor ended itself. The getter is mutating so that it copies nothing.
+    private var isRunning: Bool { mutating get { replica?.inPlace { _ in true } ?? false } }
 
     /// Takes a part of the output. The judges look at the machine between the parts.
     mutating func take<Part>(endsTurn: Bool = false, _ part: (inout ReplicaOutput) -> Part) -> Part {
@@ -271,6 +288,9 @@ package struct ReplicaServer: SimulatedServer {
     private mutating func perform(_ action: ReplicaAction, _ world: inout World) {
         switch action {
         case .link(let action): perform(action, &world)
+        case .adopt(let list) where roster != nil: adoptMembers(list, &world)
+        case .announced(let list) where roster != nil: changeRoster(&world) { $0.expect(list) }
+        case .restart(let next): restart(with: next, &world)
         case .adopt(let configuration): adopt(configuration, &world)
         case .announced(let configuration): announce(configuration)
         case .roleChanged(let role): changed(role, &world)

@@ -21,20 +21,29 @@ extension Simulation {
 
     /// Kills a replica and replaces its volume with an empty one.
     ///
-    /// - Returns: `false`, without any effect, while a member has not yet joined the ensemble for the first time.
+    /// - Returns: `false`, without any effect, while a member has not yet joined the ensemble for the first time. A run
+    ///   with rollouts loses only one volume, because any two hosts may become a majority.
     mutating func loseVolume(of server: Int, restartAt: Int64) -> Bool {
-        guard world.view.servers.allSatisfy({ $0.currentEpoch > 0 || $0.isDamaged }) else { return false }
+        guard hasBegun, world.rollout == nil || server != world.rollout?.anchor && tallies["volumes lost"] == nil else {
+            return false
+        }
         kill(server, powerLoss: false, survival: .everything, restartAt: restartAt)
         disks[server] = SimulatedDisk()
-        world.processes[options.servers + server].sessionFile = []
+        if let client = companion(of: server) { world.processes[client].sessionFile = [] }
         world.judge.damaged(server: server)
         tallies["volumes lost", default: 0] += 1
         return true
     }
 
+    /// Whether each of the first members has joined the ensemble.
+    private var hasBegun: Bool {
+        let first = options.hasRollouts ? Rollout.firstMembers : options.servers
+        return world.view.servers.prefix(first).allSatisfy { $0.currentEpoch > 0 || $0.isDamaged }
+    }
+
     /// Whether the servers are right not to serve, because those that still have their data are not a majority.
     var needsOperator: Bool {
-        options.isEmbedded && world.time - healingBegan >= Self.quorumLossNanoseconds
+        options.isEmbedded && !options.hasRollouts && world.time - healingBegan >= Self.quorumLossNanoseconds
             && world.view.servers.count(where: \.isDamaged) * 2 >= options.servers
     }
 
@@ -43,5 +52,30 @@ extension Simulation {
         for server in isServer { kill(server, powerLoss: false, survival: .processOnly, restartAt: nil) }
         tallies["runs that need an operator"] = 1
         phase = .done
+    }
+
+    // MARK: Rollouts
+
+    mutating func planRolloutStep() {
+        guard let pause = world.rollout?.drawPauseNanoseconds() else { return }
+        world.queue.plan(.rollout, 0, stamp: 0, at: world.time + pause)
+    }
+
+    /// Restarts one host with its next list. The rollout heeds no readiness probe, so it may cost the quorum.
+    mutating func advanceRollout() {
+        guard phase == .safety else { return }
+        if hasBegun, let host = world.rollout?.step() { redeploy(host) }
+        planRolloutStep()
+    }
+
+    /// Brings the latest rollout to its end, after which its list must come into force.
+    mutating func finishRollout() { for host in world.rollout?.finish() ?? [] { redeploy(host) } }
+
+    private mutating func redeploy(_ host: Int) {
+        world.current = host
+        let list = world.rollout?.deployed[host].map(\.description).sorted() ?? []
+        world.note("DEPLOY \(list)")
+        let restart = world.time + world.networkRandom.below(60_000_000)
+        kill(host, powerLoss: false, survival: .processOnly, restartAt: restart)
     }
 }

@@ -37,6 +37,7 @@ extension Simulation {
             let restart = world.time + world.networkRandom.below(100_000_000)
             kill(index, powerLoss: false, survival: .processOnly, restartAt: restart)
         case .phase: advancePhase()
+        case .rollout: advanceRollout()
         }
     }
 
@@ -112,7 +113,7 @@ extension Simulation {
             } else {
                 clients[process - options.servers]?.drained(link, world: &world)
             }
-        case .connectArrives, .timer, .storage, .fault, .faultEnds, .restart, .crash, .phase:
+        case .connectArrives, .timer, .storage, .fault, .faultEnds, .restart, .crash, .phase, .rollout:
             preconditionFailure("\(kind) does not concern a link")
         }
         attend(process)

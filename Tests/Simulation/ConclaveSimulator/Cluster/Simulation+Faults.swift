@@ -40,7 +40,8 @@ extension Simulation {
         case .kill, .killAll, .powerLoss, .powerLossAll, .restartLoop, .killInStorage, .powerLossInStorage,
             .crashInRecovery, .killClient:
             happened = crash(fault, target, until)
-        case .emptyDisk where options.isEmbedded: happened = loseVolume(of: target, restartAt: until)
+        case .emptyDisk where options.isEmbedded || options.hasRollouts:
+            happened = loseVolume(of: target, restartAt: until)
         case .flipBit, .cutFile, .loseFile, .emptyDisk, .foreignDisk: happened = damage(fault, target, until)
         case .slowDisk:
             active.diskDelay = (until - world.time) / 20

@@ -43,6 +43,7 @@ extension Simulation {
         world.current = 0
         world.note("HEALING")
         for index in activeFaults.keys.sorted() { end(fault: index) }
+        finishRollout()
         world.reach.mendAll()
         world.releaseBlocked()
         for process in world.processes.indices {
@@ -65,8 +66,10 @@ extension Simulation {
         writesBeforeHealing = clients.map { $0?.answeredWrites ?? 0 }
     }
 
-    private var mustServe: [Int] { isServer.filter { !options.resizes || world.voters >> UInt64($0) & 1 == 1 } }
-    private var isResized: Bool { !options.resizes || world.view.resizings >= 3 }
+    private var mustServe: [Int] {
+        isServer.filter { !options.resizes && !options.hasRollouts || world.voters >> UInt64($0) & 1 == 1 }
+    }
+    private var isResized: Bool { world.rollout?.isComplete ?? (!options.resizes || world.view.resizings >= 3) }
 
     /// A leader, whom all follow, and an answer for each client since healing began.
     private var isHealed: Bool {
@@ -86,7 +89,13 @@ extension Simulation {
     private var whatIsMissing: String {
         var missing: [String] = []
         if world.view.leader == nil { missing.append("no leader") }
-        if !isResized { missing.append("only \(world.view.resizings) changes of the ensemble") }
+        if !isResized, let rollout = world.rollout {
+            let (inForce, target) = (rollout.inForce.map(\.description), rollout.target.map(\.description))
+            missing.append(
+                "the members are \(inForce.sorted()) for \(target.sorted()), with \(rollout.clients.count) clients")
+        } else if !isResized {
+            missing.append("only \(world.view.resizings) changes of the ensemble")
+        }
         for server in mustServe {
             let view = world.view.servers[server]
             guard world.processes[server].isUp else {
@@ -151,6 +160,7 @@ extension Simulation {
         report.tallies = tallies
         if options.physics != nil { report.tallies["failovers"] = world.stability.failovers }
         if options.resizes { report.tallies["changes of the ensemble"] = world.view.resizings }
+        report.tallies.merge(world.rollout?.tallies ?? [:], uniquingKeysWith: +)
         if options.damagesDisks || options.isEmbedded {
             report.tallies["servers healed by a leader"] = world.view.healings.byLeader
             report.tallies["logs mended"] = world.view.healings.byEntries

@@ -72,6 +72,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
             world.queue.plan(.fault, index, stamp: 0, at: fault.atMilliseconds * 1_000_000)
         }
         world.queue.plan(.phase, 0, stamp: 0, at: options.safetyMilliseconds * 1_000_000)
+        planRolloutStep()
     }
 
     /// Lets one event happen.
@@ -172,7 +173,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
             world.note("stops: \(reason)")
             if case .fatal(let text) = reason { world.fail("no server ends without a cause", text) }
             // A disk that failed once does not fail at the next start, unless a fault says so again.
-            let pause = 20_000_000 + world.networkRandom.below(1_000_000_000)
+            let pause = 20_000_000 + world.networkRandom.below(reason == .restart ? 50_000_000 : 1_000_000_000)
             end(process, powerLoss: false, survival: .processOnly, restartAt: world.time + pause)
             return
         }

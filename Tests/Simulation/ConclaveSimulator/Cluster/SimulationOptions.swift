@@ -13,6 +13,8 @@ package struct SimulationOptions: Sendable, Equatable {
     package var damagesDisks = false
     /// Server n and client n are one replica of a service, and share its crashes, pauses and partitions.
     package private(set) var isEmbedded = false
+    /// Three of six hosts begin as members, and a ``Rollout`` changes the members as in an embedded ensemble.
+    package private(set) var hasRollouts = false
     /// How long faults are allowed.
     package var safetyMilliseconds: Int64 = 10_000
     /// How soon after the last fault there must be a leader whom all follow, and an answered write for each client.
@@ -37,6 +39,8 @@ package struct SimulationOptions: Sendable, Equatable {
 
     /// Two clients do: these runs are about the servers.
     package mutating func resize() { (resizes, servers, observers, clients) = (true, 5, 0, 2) }
+
+    package mutating func rollOut() { (hasRollouts, servers, observers, clients) = (true, Rollout.hosts, 0, 2) }
 
     /// Pairs each voter with one client, and removes the observers.
     package mutating func embed() {

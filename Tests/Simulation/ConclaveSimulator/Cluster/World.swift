@@ -18,6 +18,8 @@ package struct World: Sendable {
     package internal(set) var faultCounts = FaultCounts()
     /// They hear every step of the servers, and know nothing of the judge.
     package var checkers: [any StepChecker] = []
+    /// The deployed member lists, if the run has ``SimulationOptions/hasRollouts``.
+    package var rollout: Rollout?
 
     var queue = EventQueue()
     var processes: [ProcessState]
@@ -40,7 +42,9 @@ package struct World: Sendable {
         var random = SeededRandom(seed: options.seed)
         networkRandom = random.branch()
         reach = Reachability(count: options.isEmbedded ? options.servers : count)
-        let voters = options.resizes ? 1 : options.servers - options.observers
+        if options.hasRollouts { rollout = Rollout(seed: options.seed) }
+        let voters =
+            options.hasRollouts ? Rollout.firstMembers : options.resizes ? 1 : options.servers - options.observers
         judge = Judge(servers: options.servers, voters: 1 << UInt64(voters) - 1)
         processes = (0..<count).map { _ in
             var state = ProcessState()

@@ -75,9 +75,9 @@ package struct ClusterView: Sendable {
     }
 
     /// Whether a quorum would still have everything up to `place` if all servers crashed now.
-    func isDurableOnQuorum(_ place: HistoryTree.Place) -> Bool {
+    func isDurableOnQuorum(_ place: HistoryTree.Place, without absent: Int? = nil) -> Bool {
         var holding = 0
-        for server in servers.indices where voters & (1 << UInt64(server)) != 0 {
+        for server in servers.indices where voters & (1 << UInt64(server)) != 0 && server != absent {
             let isOwed = servers[server].owed.map { tree.contains(place, in: $0) } ?? false
             if isOwed || tree.contains(place, in: servers[server].durable) { holding += 1 }
         }

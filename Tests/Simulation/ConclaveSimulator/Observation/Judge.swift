@@ -26,6 +26,9 @@ package struct Judge: Sendable {
     /// A server's disk was damaged on purpose.
     package mutating func damaged(server: Int) { view.servers[server].isDamaged = true }
 
+    /// A server has left the ensemble, so nobody may count on what it has stored or acknowledged.
+    mutating func gaveUpData(server: Int) { view.servers[server].owed = HistoryTree.root }
+
     /// A client is gone: it believes in nothing.
     package mutating func ended(client: Int) { view.buried(client: client) }
 }

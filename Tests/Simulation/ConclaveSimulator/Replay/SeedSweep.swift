@@ -19,7 +19,7 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
     package func plan(seed: UInt64) -> FaultPlan {
         let options = options(seed)
         let plan = FaultPlan.drawn(seed: seed, profile: profile, safetyMilliseconds: options.safetyMilliseconds)
-        if options.isEmbedded {
+        if options.isEmbedded || options.hasRollouts {
             return plan.withLostVolumes(seed: seed, safetyMilliseconds: options.safetyMilliseconds)
         }
         return options.damagesDisks ? plan.withDamage(seed: seed, safetyMilliseconds: options.safetyMilliseconds) : plan

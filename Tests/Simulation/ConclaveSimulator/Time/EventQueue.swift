@@ -27,6 +27,8 @@ package struct EventQueue: Sendable {
             /// A planned crash, shortly after a start.
             case crash
             case phase
+            /// A rollout restarts its next host.
+            case rollout
         }
 
         package var kind: Kind

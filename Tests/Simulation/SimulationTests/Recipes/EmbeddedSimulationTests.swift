@@ -112,6 +112,36 @@ import Testing
         #expect(run.world.view.leader != nil)
     }
 
+    @Test("Rolling deploys add, remove and rename members while servers crash, and the last list comes into force")
+    func rollouts() {
+        let sweep = ClusterSweep(.crashes, servers: .init(), clients: .init()) { seed in
+            var options = SimulationOptions(seed: seed)
+            options.rollOut()
+            options.safetyMilliseconds = 3_000
+            return options
+        }
+        let report = sweep.run(1...Replay.seedCount(orElse: 3))
+        for failure in report.failures { #expect(failure.violation == nil, "seed \(failure.options.seed)") }
+        for tally in ["members added", "members removed", "members renamed"] {
+            #expect(report.tallies[tally, default: 0] > 0, "\(tally)")
+        }
+    }
+
+    @Test("The judge of rollouts notices a reused id, a second list of one version, and a list that nobody deployed")
+    func rolloutJudge() {
+        func rule(after lists: (version: Int64, hosts: [Int64: Int])...) -> String? {
+            var rollout = Rollout(seed: 1)
+            return lists.map { list in
+                rollout.adopted(list.hosts.mapValues { Rollout.Name(host: $0, generation: 0) }, version: list.version)
+            }.last??.rule
+        }
+        let (first, renumbered): ([Int64: Int], [Int64: Int]) = ([1: 0, 2: 1, 3: 2], [1: 0, 2: 1, 4: 2])
+        #expect(rule(after: (0, first), (5, renumbered)) == nil)
+        #expect(rule(after: (5, renumbered), (9, first)) == "an id is never used again")
+        #expect(rule(after: (0, renumbered)) == "one list is in force at a time")
+        #expect(rule(after: (5, [1: 0, 2: 1])) == "only a deployed list comes into force")
+    }
+
     @Test("Locks and singletons keep their promises while replicas crash and lose volumes")
     func seeds() {
         let report = RecipeSweep.embedded(.crashes, families: [.lock, .election]).run(1...Replay.seedCount(orElse: 4))

@@ -1,0 +1,128 @@
+import ConclaveConsensus
+import ConclaveCore
+import ConclaveWire
+
+/// Brings the members of an embedded ensemble in line with the desired ones. It runs the ``MemberPoll``, and carries
+/// out what the ``MemberSurvey`` decides.
+///
+/// A server that has a leader and the members that it desires asks nobody.
+struct MemberKeeper: Sendable {
+    /// The limit on unlisted servers that are remembered. Two rollouts can each have a whole list of newcomers.
+    private static let guestLimit = 2 * DesiredMembers.limit
+    private static let ticksPerRound: Int64 = 2
+    private static let reminderMilliseconds: Int64 = 60_000
+
+    private let desired: DesiredMembers
+    private let server: EnsembleMember
+    /// The roster at the start, until the server has led or followed and so has confirmed it.
+    private var assumed: MemberRoster?
+    private var poll = MemberPoll()
+    /// The newcomers and removed members that have asked this server, oldest first.
+    private var guests: [EnsembleMember] = []
+    private(set) var nextRound: Instant
+    /// The obstacles at the start of the last round, and those that were last logged.
+    private var obstacles: [MemberSurvey.Obstacle] = []
+    private var logged: (obstacles: [MemberSurvey.Obstacle], at: Instant)?
+
+    init(_ desired: DesiredMembers, as server: EnsembleMember, _ roster: MemberRoster, _ member: Member) {
+        (self.desired, self.server, assumed) = (desired, server, roster.isAssumed ? roster : nil)
+        // An ordinary restart finds its leader within a round, and needs no poll.
+        let isOrdinary = !roster.isAssumed && desired.isMet(by: roster.list) && roster.list.isVoter(server.id)
+        nextRound = isOrdinary ? Self.round(after: member) : member.now
+    }
+
+    private static func round(after member: Member) -> Instant {
+        member.now.advanced(byMilliseconds: ticksPerRound * member.options.tickMilliseconds)
+    }
+
+    /// The unlisted servers that may follow without a vote. An id has one address, and the desired one comes first.
+    func unlisted(beside membership: Membership) -> [EnsembleMember] {
+        var (found, ids) = ([EnsembleMember](), Set(membership.members.map(\.id)))
+        for guest in desired.newcomers(to: membership.configuration) + guests where ids.insert(guest.id).inserted {
+            found.append(guest)
+        }
+        return found
+    }
+
+    func owns(_ link: LinkID) -> Bool { poll.owns(link) }
+
+    // MARK: Events
+
+    mutating func beginRound(synced: [ServerID]?, _ member: inout Member) {
+        let list = member.membership.configuration
+        explain(survey(member).change(synced: synced), &member)
+        let isAtRest = member.server.role.hasQuorum && desired.isMet(by: list) && list.isVoter(server.id)
+        poll.beginRound(asking: isAtRest ? [] : MemberSurvey.entries(toAskAs: server.id, in: list, desired))
+        nextRound = Self.round(after: member)
+        forward(&member)
+    }
+
+    mutating func dialled(_ token: ServerID, _ link: LinkID, _ member: inout Member) {
+        poll.dialled(token, link, own: report(member))
+        forward(&member)
+    }
+
+    mutating func dialFailed(_ token: ServerID) { poll.dialFailed(token) }
+
+    mutating func closed(_ link: LinkID) { poll.closed(link) }
+
+    /// Handles an answer, and proposes the desired members if nothing stands in their way any more.
+    ///
+    /// - Parameter synced: the servers that are up to date, if this server leads and may propose.
+    /// - Returns: the roster with which the server must restart, if it must.
+    mutating func received(_ bytes: Span<UInt8>, on link: LinkID, synced: [ServerID]?, _ member: inout Member)
+        -> MemberRoster?
+    {
+        poll.received(bytes, on: link)
+        forward(&member)
+        let (survey, membership) = (survey(member), member.membership)
+        if case .ready(let next) = survey.change(synced: synced), member.server.propose(next, at: member.moment) {
+            member.actions.log(
+                .info, "changing the members from \(membership.configuration.entryText) to \(next.entryText)")
+        }
+        let roster =
+            isAssumed(member)
+            ? assumed : MemberRoster(membership.configuration, pending: membership.pending, server: server)
+        return roster.flatMap { survey.restart(from: $0, hasLeader: member.server.role.hasQuorum) }
+    }
+
+    /// Answers another server's question.
+    mutating func asked(by other: MemberReport, on link: LinkID, _ member: inout Member) {
+        member.actions.append(.link(.send(link, report(member).frame)))
+        guard !other.isAssumed, other.list.member(other.server.id) == nil else { return }
+        guests = guests.filter { $0.id != other.server.id }.suffix(Self.guestLimit - 1) + [other.server]
+    }
+
+    // MARK: Helpers
+
+    private mutating func forward(_ member: inout Member) { member.actions += poll.takeActions().map { .link($0) } }
+
+    private func isAssumed(_ member: Member) -> Bool { assumed != nil && !member.membership.isConfirmed }
+
+    private func report(_ member: Member) -> MemberReport {
+        var report = MemberReport(server: server, desired: desired.entries, list: member.membership.configuration)
+        (report.clusterID, report.isAssumed) = (member.history.claim.settledID, isAssumed(member))
+        report.isSettled = member.server.role.hasQuorum && member.membership.pending == nil
+        return report
+    }
+
+    private func survey(_ member: Member) -> MemberSurvey {
+        MemberSurvey(own: report(member), desired: desired, answers: poll.answers)
+    }
+
+    /// Logs the obstacles once they have lasted for a whole round, and repeats them at intervals.
+    private mutating func explain(_ change: MemberSurvey.Change, _ member: inout Member) {
+        let found: [MemberSurvey.Obstacle] = if case .blocked(let found) = change { found } else { [] }
+        guard exchange(&obstacles, with: found) == found, !found.isEmpty else { return }
+        if let logged, logged.obstacles == found, member.now.milliseconds(since: logged.at) < Self.reminderMilliseconds
+        {
+            return
+        }
+        logged = (found, member.now)
+        let wanted = desired.entries.map(\.description).joined(separator: ",")
+        member.actions.log(
+            .warning,
+            "the members stay \(member.membership.configuration.entryText), although this replica asks for \(wanted): "
+                + found.map(\.description).joined(separator: "; "))
+    }
+}

@@ -43,6 +43,8 @@ SWEEPS = {
     "--recipes subtreeMirror --profile faults": 20,
     "--services": 125,
     "--embedded": 50,
+    "--rollouts": 25,
+    "--rollouts --embedded --profile crashes": 25,
     "--refusals --profile faults": 50,
     "--plain-locks --recipes lock,readWrite,election,semaphore": 50,
 }
@@ -188,6 +190,9 @@ STAGES = [
     ], needs=["release"]),
     Stage("kubernetes", "deep", "the manifests and the manual's procedures, with the real API server and controllers", [
         f"{INTEROP} Tests/Interop/run --jobs 2 kube",
+    ], needs=["release"]),
+    Stage("members", "deep", "rollouts of embedded members are rolled back, killed, and run by Kubernetes", [
+        f"{INTEROP} Tests/Interop/run members-rollback members-kills members-statefulset",
     ], needs=["release"]),
     Stage("more-seeds", "deep", "simulations on the fixed seeds that follow those of the gate", [
         f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"

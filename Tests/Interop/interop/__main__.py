@@ -31,7 +31,7 @@ ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-mi
 ALONE += ("earlier", "elections-releases", "recovery-earlier")
 
 #: These restart many processes, or expect locks to survive a failover.
-ALONE += ("deploy-", "restarts-500")
+ALONE += ("deploy-", "restarts-500", "members-")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
@@ -39,7 +39,7 @@ BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-kill
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
 SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
-        "sasl-flapping", "words-once", "recovery-", "production", "deploy-", "restarts-500")
+        "sasl-flapping", "words-once", "recovery-", "production", "deploy-", "restarts-500", "members-")
 
 
 class Check(typing.NamedTuple):

@@ -7,11 +7,14 @@ from pathlib import Path
 from embedded_cases.service import Service
 from embedded_cases.verdict import Missed
 
+from .members import kill_at_steps, rename, replace_dead, resize, roll_back, upgrade
 from .outages import dedicated_names, embedded_names
+from .pods import stateful_set
 from .restarts import directory, full_disk, overlap, slow_start
 
 CASES: dict[str, Callable[..., None]] = {
-    case.__name__: case for case in (overlap, full_disk, slow_start, directory, embedded_names, dedicated_names)}
+    case.__name__: case for case in (overlap, full_disk, slow_start, directory, embedded_names, dedicated_names,
+                                     resize, rename, replace_dead, roll_back, kill_at_steps, upgrade, stateful_set)}
 
 
 def main(name: str, programs: str, folder: str, *counts: str) -> int:

@@ -1,4 +1,4 @@
-"""Runs each case of `restarts.py` and `outages.py` in namespaces of its own, with the lab of `Benchmarks/embedded`."""
+"""Runs each case of this folder in namespaces of its own, with the lab of `Benchmarks/embedded`."""
 
 import os
 import shutil
@@ -7,14 +7,16 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from .. import harness
+from .. import earlier, harness, kube_control_plane
 from ..harness import ROOT, Skipped, conclave_tool, expect, spawn, temporary_folder
 
 #: A case is the first process of its PID namespace, so all its processes and mounts end with it.
 ISOLATED = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
-def isolated(case: str, *counts: int, seconds: int = 600) -> Callable[[], str]:
+def isolated(case: str, *counts: int, seconds: int = 600,
+             prepare: Callable[[], object] = lambda: None) -> Callable[[], str]:
+    """Returns a check. `prepare` runs outside the namespaces, and what it returns is the case's variable PREPARED."""
     def check() -> str:
         if harness.proving:
             raise Skipped("Apache ZooKeeper has no embedded ensemble")
@@ -24,7 +26,7 @@ def isolated(case: str, *counts: int, seconds: int = 600) -> Callable[[], str]:
         expect((programs / "embedded-replica").exists(), f"build the product embedded-replica into {programs}")
         command = [sys.executable, "-m", f"{__package__}.cases", case, programs, temporary_folder(), *map(str, counts)]
         path = os.pathsep.join(os.path.join(ROOT, folder) for folder in ("Benchmarks", "Tests/Interop"))
-        process = spawn([*ISOLATED, *command], env={**os.environ, "PYTHONPATH": path},
+        process = spawn([*ISOLATED, *command], env={**os.environ, "PYTHONPATH": path, "PREPARED": str(prepare())},
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         output: str = process.communicate(timeout=seconds)[0]
         expect(process.returncode == 0, output)
@@ -42,8 +44,20 @@ CHECKS = [
     ("deploy-names", "embedded members elect a new leader while names fail or hang", isolated("embedded_names")),
     ("deploy-names-dedicated", "dedicated servers and their clients fail over while names fail or hang",
      isolated("dedicated_names")),
+    ("members-resize", "rolling deploys take an embedded ensemble from three members to five and back",
+     isolated("resize")),
+    ("members-rename", "rolling deploys rename all members, and replace a running one", isolated("rename")),
+    ("members-dead", "a rolling deploy replaces a dead member, and the new list survives lost volumes",
+     isolated("replace_dead")),
+    ("members-upgrade", "replicas of a745ac62 are upgraded and downgraded, and hold up a change of the members",
+     isolated("upgrade", prepare=lambda: earlier.built("a745ac62", "embedded-replica"))),
 ]
 LONG_CHECKS = [
     ("restarts-500", "500 restarts overlap the old process, half of them on a slow disk",
      isolated("overlap", 500, seconds=7200)),
+    ("members-rollback", "rollouts that stop after any replica and are rolled back change nothing", isolated("roll_back")),
+    ("members-kills", "the old or the new list is in force when any process is killed at any step of a rollout",
+     isolated("kill_at_steps", 5, seconds=1800)),
+    ("members-statefulset", "the Kubernetes controllers take a StatefulSet from three members to five",
+     isolated("stateful_set", prepare=kube_control_plane.install)),
 ]

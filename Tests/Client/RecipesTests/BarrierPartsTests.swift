@@ -15,7 +15,7 @@ struct BarrierPartsTests {
                 aversion: 0, ephemeralOwner: .none, dataLength: 0, numChildren: Int32(names.count), pzxid: .zero))
     }
 
-    @Test("Departures are counted from a baseline, beyond the end of the numbers and through a removal of the parent")
+    @Test("A barrier detects departed members from the child version, even if it wraps or the parent is recreated")
     func departures() {
         // Four made, three there; then one more made; then one of them, or one nobody saw, deleted.
         let count = DepartureCount(children(["a", "b", "c"], cversion: 5))
@@ -39,7 +39,7 @@ struct BarrierPartsTests {
         #expect(many.hasLost(children([], cversion: 0)))
     }
 
-    @Test("A list of members tells whether all have come, and where it matters whether one has gone")
+    @Test("A barrier's listing shows whether the round is incomplete, complete, open or broken by a departure")
     func arrivalTracker() throws {
         func judge(
             _ names: [String], cversion: Int32, breaks: Bool = true, since before: Children? = nil
@@ -60,7 +60,7 @@ struct BarrierPartsTests {
         #expect(throws: ZooKeeperError(.holdLost, path: "/b/1-b")) { try judge(["1-a"], cversion: 1) }
     }
 
-    @Test("A roll call that began while others left counts from its first list")
+    @Test("An arrival tracker without a baseline counts departures only from its first listing")
     func lateArrivalTracker() throws {
         let members = ArrivalTracker(of: 3, at: "/b", as: "b", breaks: true, nil)
         #expect(try members.judge(children(["b"], cversion: 9)) == .incomplete(first: "b"))
@@ -68,7 +68,7 @@ struct BarrierPartsTests {
         #expect(try members.judge(children(["b"], cversion: 11)) == .broken)
     }
 
-    @Test("The first to leave stays until it is alone, the others wait for it, and nobody for who comes later")
+    @Test("The lowest member leaves a double barrier last, the others wait for it, and newcomers are ignored")
     func leaving() {
         let first = DoubleBarrierNodes(path: "/b", member: "b")
         var known: Set<NodeName>?
@@ -86,7 +86,7 @@ struct BarrierPartsTests {
         #expect(other.leaving(among: ["ready"], of: &known) == .end(["/b/ready"]))
     }
 
-    @Test("The node of a count barrier is read and written, damaged ones are refused")
+    @Test("A count barrier's value survives a round trip, keeps the last 16 broken rounds and rejects malformed text")
     func values() {
         for text in ["", "0", "-1", "x", "3\nfoo", "3 "] {
             #expect(CountBarrierValue(Array(text.utf8)) == nil, "\(text)")

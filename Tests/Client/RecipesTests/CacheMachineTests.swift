@@ -43,7 +43,7 @@ struct CacheMachineTests {
         return machine
     }
 
-    @Test("A subtree is read from the top, level by level, and is current when nothing is left")
+    @Test("A subtree cache reads level by level from the root, and becomes current when no reads remain")
     func fill() {
         var machine = Self.machine(.subtree)
         #expect(machine.handle(.noticed(["/r"])) == [])
@@ -63,7 +63,7 @@ struct CacheMachineTests {
             ])
     }
 
-    @Test("Of children only the children are kept, of a node only the node")
+    @Test("A children cache holds only the direct children, and a node cache only its node")
     func scopes() {
         var children = Self.machine(.children)
         #expect(children.handle(.armed) == [.read([Self.look("/r", true)])])
@@ -87,7 +87,7 @@ struct CacheMachineTests {
             ])
     }
 
-    @Test("What is noticed is looked at once, while one batch is read at a time")
+    @Test("A cache merges repeated notifications for a path, and reads one batch at a time")
     func noticed() {
         var machine = Self.filled()
         #expect(machine.handle(.noticed(["/r/a", "/r/a"])) == [.read([Self.look("/r/a")])])
@@ -103,7 +103,7 @@ struct CacheMachineTests {
                 == [])
     }
 
-    @Test("A node that is gone takes everything below it along, the deepest first")
+    @Test("When a node is deleted, a subtree cache removes it and its descendants, deepest first")
     func gone() {
         var machine = Self.filled()
         #expect(machine.handle(.noticed(["/r/a/x"])) == [.read([Self.look("/r/a/x", true)])])
@@ -118,7 +118,7 @@ struct CacheMachineTests {
             ])
     }
 
-    @Test("A node whose parent is not known yet waits for its parent")
+    @Test("A subtree cache adds an unknown parent before the child that it was notified of")
     func orphan() {
         var machine = Self.filled()
         #expect(machine.handle(.noticed(["/r/c/d"])) == [.read([Self.look("/r/c/d", true)])])
@@ -132,7 +132,7 @@ struct CacheMachineTests {
             ])
     }
 
-    @Test("After a lost connection everything is read again, and only differences are told")
+    @Test("After a lost connection a cache reads everything again and reports only the differences")
     func resync() {
         var machine = Self.filled()
         _ = machine.handle(.noticed(["/r/a"]))
@@ -157,7 +157,7 @@ struct CacheMachineTests {
                 ])
     }
 
-    @Test("With one-shot watches every look lists, and known children are left to their own watches")
+    @Test("With one-shot watches a cache lists a changed node again and reads only its new children")
     func oneShot() {
         var machine = Self.filled(isOneShot: true)
         #expect(machine.handle(.noticed(["/r"])) == [.read([Self.look("/r", true)])])
@@ -175,7 +175,7 @@ struct CacheMachineTests {
         #expect(actions == [.removed(Self.cached("/r/a", "a", zxid: 2)), .read([Self.look("/r/a", true)])])
     }
 
-    @Test("At most the limits are kept, and at most a batch is read at once")
+    @Test("A cache reads at most one batch at a time, and overflows beyond its node or byte limit")
     func limits() {
         var machine = Self.machine(.children, limits: CacheLimits(nodes: 40, bytes: 1_000))
         _ = machine.handle(.armed)
@@ -195,7 +195,7 @@ struct CacheMachineTests {
         #expect(bytes.handle(.read([.found(Self.data("1234", zxid: 2), children: nil)])).last == .overflowed)
     }
 
-    @Test("More places noticed than nodes are allowed: everything is looked at instead")
+    @Test("A cache that is notified of more paths than its node limit reads again from the root instead")
     func flood() {
         var machine = Self.machine(.subtree, limits: CacheLimits(nodes: 3, bytes: 1_000))
         _ = machine.handle(.armed)
@@ -214,7 +214,7 @@ struct ChangeBufferTests {
     static let two = CacheMachineTests.cached("/a", "2", zxid: 2)
 
     @Test(
-        "Two changes of a node that were not taken become the one step between their ends",
+        "Unread cache changes of one node are merged into their net change",
         arguments: [
             ([CacheChange.added(one), .changed(two)], [CacheChange.added(two)]),
             ([.added(one), .removed(one)], []),
@@ -234,7 +234,7 @@ struct ChangeBufferTests {
         #expect(buffer.count == 0)
     }
 
-    @Test("However much changes, no more waits than there are nodes, in the order of their first change")
+    @Test("The change buffer holds at most one change per node, in the order of each node's first change")
     func bounded() {
         var buffer = ChangeBuffer()
         for round in 0..<1_000 {

@@ -38,7 +38,7 @@ struct ChrootTests {
         ("command", { try await CommandChannel($0, at: "/a").publish("b") }),
     ]
 
-    @Test("Every recipe makes it")
+    @Test("Every recipe creates a missing chroot")
     func made() async throws {
         try await Live.run { live in
             let observer = try await live.connect()
@@ -54,7 +54,7 @@ struct ChrootTests {
         }
     }
 
-    @Test("One that may not be made is an error that names it, and nothing is tried again and again")
+    @Test("Every recipe that may not create a missing chroot throws noAuth with its path instead of retrying")
     func forbidden() async throws {
         try await Live.run { live in
             let owner = try await live.connect()

@@ -30,7 +30,7 @@ struct CloseRepairTests {
         return (take, observer)
     }
 
-    @Test("The item of a cancelled take is back when close returns", arguments: [true, false])
+    @Test("The item of a cancelled take is back in the queue when close returns", arguments: [true, false])
     func cancelledTake(closesAfterTheTake: Bool) async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -48,7 +48,7 @@ struct CloseRepairTests {
         }
     }
 
-    @Test("A repair that reaches no server in time is reported once")
+    @Test("If no server is reachable at close, the failure to return a cancelled take's item is reported once")
     func unfinished() async throws {
         try await Live.run { live in
             let (relay, recorder) = (try LostConnectionTests.relay(), ClientRecorder())
@@ -65,7 +65,7 @@ struct CloseRepairTests {
         }
     }
 
-    @Test("A lock with a delay that is dropped just before the close leaves no delay")
+    @Test("Closing the client right after dropping a grant with a lock delay leaves no delay marker")
     func lockDelay() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -75,7 +75,7 @@ struct CloseRepairTests {
         }
     }
 
-    @Test("Drawn ids leave no node behind when the client is closed at once")
+    @Test("Closing the client right after drawing an id leaves no sequential node behind")
     func ids() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -85,7 +85,7 @@ struct CloseRepairTests {
         }
     }
 
-    @Test("A release that the server throttles is repeated")
+    @Test("A lock release that the server throttles is retried until the node is gone")
     func throttledRelease() async throws {
         try await Live.run { live in
             let refuser = Refuser(with: .throttled)

@@ -6,7 +6,7 @@ import Testing
 @Suite("Names of contenders")
 struct ContenderNameTests {
     @Test(
-        "Names of every library give their number and whether they share",
+        "Contender names in Curator's and kazoo's formats yield their sequence number and whether they are readers",
         arguments: [
             ("_c_1f0e7c52-2a4b-4e5d-9d3c-0a1b2c3d4e5f-lock-0000000042", 42, false),
             ("_c_1f0e7c52-2a4b-4e5d-9d3c-0a1b2c3d4e5f-__READ__0000000007", 7, true),
@@ -24,7 +24,7 @@ struct ContenderNameTests {
     }
 
     @Test(
-        "What has no number is no contender",
+        "A name that does not end in a valid ten-digit sequence number is not a contender",
         arguments: [
             "", "lock", "lock-123456789", "config", "host-123456789", "lock-0000000042x", "9999999999",
             "lock-２１４７４８３６４７",
@@ -33,7 +33,7 @@ struct ContenderNameTests {
         #expect(ContenderName(text) == nil)
     }
 
-    @Test("Numbers after the overflow of the counter are negative and sort first")
+    @Test("Contender names from after the sequence counter's overflow have negative numbers and sort first")
     func overflow() throws {
         let first = try #require(ContenderName("_c_id-lock--2147483648"))
         let last = try #require(ContenderName("_c_id-lock--000000001"))
@@ -45,7 +45,7 @@ struct ContenderNameTests {
         #expect([before, last, writer, first].sorted() == [first, writer, last, before])
     }
 
-    @Test("Order is by number, whatever the prefix, and total among equal numbers")
+    @Test("Contender names sort by sequence number whatever their prefix, and by text if the numbers are equal")
     func order() {
         let names = ["zz-lock-0000000001", "aa__lock__0000000003", "mm-__READ__0000000002", "bb-__WRIT__0000000002"]
         let sorted = names.compactMap(ContenderName.init).sorted().map(\.text)
@@ -53,7 +53,7 @@ struct ContenderNameTests {
             sorted == ["zz-lock-0000000001", "bb-__WRIT__0000000002", "mm-__READ__0000000002", "aa__lock__0000000003"])
     }
 
-    @Test("The id of an attempt is a UUID of version 4, and the next one differs")
+    @Test("An attempt id is formatted as a version 4 UUID, and the next id differs from it")
     func attemptID() {
         let id = AttemptID(high: 0x0123_4567_89AB_CDEF, low: 0xFEDC_BA98_7654_3210)
         #expect(id.text == "01234567-89ab-4def-bedc-ba9876543210")

@@ -13,7 +13,8 @@ struct DoubleBarrierRoundTests {
     enum Failure: CaseIterable, Sendable { case bodiesThrow, sessionEnds, leftByOtherLibrary }
 
     @Test(
-        "After a failed round one member does not pass alone, and all pass together", arguments: Failure.allCases,
+        "After a failed round of a double barrier, one member cannot enter alone, but a full group can",
+        arguments: Failure.allCases,
         [false, true])
     func failedRound(_ failure: Failure, _ breaks: Bool) async throws {
         try await Live.run { live in
@@ -49,7 +50,7 @@ struct DoubleBarrierRoundTests {
         }
     }
 
-    @Test("A member that gives up and comes again at once does not count twice")
+    @Test("A member that times out and retries at once is not counted twice by a double barrier")
     func again() async throws {
         try await Live.run { live in
             let barrier = DoubleBarrier(try await live.connect(), at: live.path, count: 2)
@@ -61,7 +62,7 @@ struct DoubleBarrierRoundTests {
         }
     }
 
-    @Test("With a timeout of zero the last member enters; whoever comes during the round is let in")
+    @Test("The last member and a latecomer both enter a double barrier with a timeout of zero")
     func lastAndLate() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -74,7 +75,7 @@ struct DoubleBarrierRoundTests {
         }
     }
 
-    @Test("A scope whose node was removed while its body ran does not report success")
+    @Test("A double barrier's scope throws holdLost if its node was deleted while the body ran")
     func removed() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -89,7 +90,7 @@ struct DoubleBarrierRoundTests {
         }
     }
 
-    @Test("A pin is no member of a barrier or a group, and recipes below a barrier are none of it")
+    @Test("A pin child is not a member of a group, and neither it nor a nested recipe counts at a double barrier")
     func pin() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -41,7 +41,7 @@ struct EnsembleClientTests {
 
     // MARK: - Sessions
 
-    @Test("It is made without a server, waits for one, and says so when there is none")
+    @Test("An ensemble client without a server throws unreachable, but a lock waits until its own timeout")
     func unreachable() async throws {
         let relay = try LostConnectionTests.relay()
         relay.stop()
@@ -60,7 +60,7 @@ struct EnsembleClientTests {
         #expect(await Self.error { _ = try await lock.acquire() }?.code == .closed)
     }
 
-    @Test("A connect string or options that cannot be good are refused at once")
+    @Test("An ensemble client refuses an invalid connect string or session timeout when it is created")
     func badArguments() async {
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .zero
@@ -69,7 +69,7 @@ struct EnsembleClientTests {
         #expect(await Self.error { _ = try EnsembleClient(connectingTo: "a:port") } != nil)
     }
 
-    @Test("run() keeps a session, replaces a lost one, and returns when it is cancelled, with the session closed")
+    @Test("EnsembleClient.run() replaces a lost session, and closes the session when it is cancelled")
     func running() async throws {
         try await Self.run { live, ensemble in
             let service = Task { try await ensemble.run() }
@@ -88,7 +88,7 @@ struct EnsembleClientTests {
     }
 
     @Test(
-        "run(until:) closes the session when something else has ended, whether that returns or throws",
+        "EnsembleClient.run(until:) closes the session when its closure returns or throws",
         arguments: [false, true])
     func runningUntil(throwing: Bool) async throws {
         try await Self.run { live, ensemble in
@@ -107,7 +107,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("run() throws what stays: credentials that are refused")
+    @Test("EnsembleClient.run() throws authenticationFailed if the server refuses its credentials")
     func refused() async throws {
         var options = ZooKeeperClient.Options()
         options.credentials = [Credential(scheme: "none-of-that-name", secret: [])]
@@ -120,7 +120,7 @@ struct EnsembleClientTests {
 
     // MARK: - What goes on
 
-    @Test("Who waits for a lock waits on with the next session, and a hold is lost once")
+    @Test("A lock waiter continues on the next session, while a holder loses its lock with the session")
     func locks() async throws {
         try await Self.run { live, ensemble in
             let path = live.path + "/lock"
@@ -143,7 +143,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("An election is entered again, and its terms grow")
+    @Test("A leader whose session expires campaigns again on the next session and gets a higher token")
     func election() async throws {
         try await Self.run { live, ensemble in
             let terms = Mailbox<FencingToken>()
@@ -163,7 +163,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("A registration and a membership come back, and their followers see it")
+    @Test("A service registration and a group membership return on the next session, and subscribers see the rejoin")
     func registrations() async throws {
         try await Self.run { live, ensemble in
             let services = Services<[String: String]>(ensemble, at: live.path + "/services")
@@ -199,7 +199,7 @@ struct EnsembleClientTests {
         var session: ZooKeeperClient { first.state.isOver ? second : first }
     }
 
-    @Test("An id that somebody else has registered meanwhile is left to him")
+    @Test("A registration ends as replaced if another client has registered its id while its session was lost")
     func takenID() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -221,7 +221,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("A singleton is started again with the next session, and ends with the last one")
+    @Test("A singleton restarts on the next session of an ensemble client, and throws on a closed client")
     func singleton() async throws {
         try await Self.run { live, ensemble in
             let terms = Mailbox<FencingToken>()
@@ -244,7 +244,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("Configuration is followed on, and a copy of a node is stale only until it is read again")
+    @Test("A configuration subscription and a node cache deliver new values after the session is replaced")
     func following() async throws {
         try await Self.run { live, ensemble in
             let path = live.path + "/value"
@@ -265,7 +265,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("A consumer goes on, and gets again what it had not finished")
+    @Test("A consumer continues on the next session and receives its unfinished item again")
     func consumer() async throws {
         try await Self.run { live, ensemble in
             let queue = DistributedQueue<String>(ensemble, at: live.path + "/queue")
@@ -286,7 +286,7 @@ struct EnsembleClientTests {
         }
     }
 
-    @Test("A member of divided work takes part again")
+    @Test("A partitioner regains its share on the next session, with a higher token")
     func partitioner() async throws {
         try await Self.run { live, ensemble in
             let shares = Mailbox<FencingToken>()

@@ -15,7 +15,7 @@ struct LiveHandOverTests {
         return Task { try await election.campaign() }
     }
 
-    @Test("The named candidate leads next, past the others, and terms grow from one to the next")
+    @Test("A hand-over makes the chosen candidate lead ahead of the others, and tokens grow with every term")
     func handOver() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -54,7 +54,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("Who has gone or does not answer gets nothing, and the leader goes on")
+    @Test("A hand-over to a candidate that has left or does not respond fails, and the leader keeps leading")
     func notTaken() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -76,7 +76,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("Two candidates of one client hand over to each other")
+    @Test("A leader can hand over to another candidate of the same client")
     func sameClient() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -92,7 +92,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("An offer that comes between a candidate's listing and its watches is taken all the same")
+    @Test("A candidate accepts a hand-over offer that arrives between its listing and its watches")
     func offerUnseen() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -123,7 +123,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("First come: whoever makes the node leads, the others watch it go")
+    @Test("A first-come election has one leader, shows it to observers, and elects a waiter when it resigns")
     func simple() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -146,7 +146,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("A single service runs in one place, moves when that is lost, is started again, and ends when it returns")
+    @Test("A singleton runs in one process at a time, and restarts after a lost term or an error until it returns")
     func singleton() async throws {
         try await Live.run { live in
             struct Failure: Error {}
@@ -182,7 +182,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("A single service outlives its session, and cancelling it resigns")
+    @Test("A singleton restarts on a new session after an expiry, and resigns when it is cancelled")
     func singletonSession() async throws {
         try await Live.run { live in
             let sessions = Shared<[ZooKeeperClient]>([])
@@ -211,7 +211,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("Too many failures in a row are told")
+    @Test("A singleton throws its service's error after the maximum number of consecutive failures")
     func singletonGivesUp() async throws {
         struct Failure: Error {}
         try await Live.run { live in
@@ -227,7 +227,7 @@ struct LiveHandOverTests {
         }
     }
 
-    @Test("Pauses double up to the longest; attempts are counted")
+    @Test("A restart policy doubles its pause up to the maximum, and gives up after the last attempt")
     func pauses() {
         let policy = RestartPolicy(attempts: 5, firstPause: .seconds(1), longestPause: .seconds(5))
         #expect((1...5).map { policy.pause(after: $0) } == [.seconds(1), .seconds(2), .seconds(4), .seconds(5), nil])

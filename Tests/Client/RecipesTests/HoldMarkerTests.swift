@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Markers of lost holds")
 struct HoldMarkerTests {
-    @Test("Markers are read and written, and those whose contender lives are not orphans")
+    @Test("Lock delay markers survive a round trip, and count as orphans only if their contender is gone")
     func markers() throws {
         let lost = HoldMarker(of: AttemptID(high: 5, low: 6), delay: .seconds(30))
         let marker = HoldMarker(of: AttemptID(high: 1, low: 2), delay: .seconds(1) + .nanoseconds(1))

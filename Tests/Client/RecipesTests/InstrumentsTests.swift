@@ -17,7 +17,7 @@ struct InstrumentsTests {
         }
     }
 
-    @Test("A lock is waited for, granted and released, and calls under it belong to its step")
+    @Test("Instruments see a lock's wait, grant and release, and attribute calls in the body to the hold")
     func lock() async throws {
         try await Self.run { live, client, recorder in
             let lock = DistributedLock(client, at: live.path)
@@ -31,7 +31,7 @@ struct InstrumentsTests {
         }
     }
 
-    @Test("A try that fails and a hold that is lost are told")
+    @Test("Instruments see a failed tryCampaign and the loss of a term")
     func losses() async throws {
         try await Self.run { live, client, recorder in
             let election = MasterElection(client, at: live.path)
@@ -44,7 +44,7 @@ struct InstrumentsTests {
         }
     }
 
-    @Test("Waiting in line at a queue is no lock of the program's")
+    @Test("Instruments see a queue delivery as an item that is granted and released, and no lock events")
     func queue() async throws {
         try await Self.run { live, client, recorder in
             let queue = DistributedQueue<String>(client, at: live.path + "/queue")

@@ -106,7 +106,8 @@ extension LeadershipTerm: AnyGrant {
 @Suite("Interrupted at every suspension point", .onServer, .live)
 struct InterruptionTests {
     @Test(
-        "S7: cancelled at any point, nothing is left and the next contender gets it", arguments: AnyRecipe.Kind.allCases
+        "S7: an acquire that is cancelled at any step leaves no node, and the next contender succeeds",
+        arguments: AnyRecipe.Kind.allCases
     )
     func cancelled(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
@@ -138,7 +139,7 @@ struct InterruptionTests {
     }
 
     @Test(
-        "S7: a waiter cancelled at any point leaves the queue, and whoever is behind it gets its turn",
+        "S7: a waiter that is cancelled at any step leaves the queue, and the waiter behind it gets its turn",
         arguments: AnyRecipe.Kind.allCases)
     func waiterCancelled(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
@@ -168,7 +169,7 @@ struct InterruptionTests {
     }
 
     @Test(
-        "S9: a session that ends at any point ends the attempt or the hold, and the next contender gets it",
+        "S9: a session expiry at any step ends the acquire or the hold, and the next contender succeeds",
         arguments: AnyRecipe.Kind.allCases.filter { $0 != .upgradable })
     func expired(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in

@@ -25,7 +25,7 @@ struct LeaderLatchTests {
         try await live.names(with: client).filter { ContenderName($0)?.isCandidate != true }
     }
 
-    @Test("An announcement makes a latch look again, and the term, its token and its sequencer stay valid")
+    @Test("An announcement wakes a waiting LeaderLatch, and the term, its token and its sequencer stay valid")
     func announce() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -56,7 +56,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A leader that has replaced its node still notices when the node is removed")
+    @Test("A leader that has replaced its node in an announcement still notices when the node is deleted")
     func removalAfterAnnouncement() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -68,7 +68,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A latch that joins between the listing and the write of an announcement is noticed")
+    @Test("A LeaderLatch that joins between an announcement's listing and its write still sees a deletion event")
     func latchJoinsLate() async throws {
         try await Live.run { live in
             let term = try await MasterElection(live.connect(), at: live.path).campaign()
@@ -83,7 +83,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("Without a latch, an announcement keeps the node and adds none", arguments: [0, 1])
+    @Test("Without a LeaderLatch, an announcement keeps the leader's node and adds no other", arguments: [0, 1])
     func withoutLatch(others: Int) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -97,7 +97,8 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A hand-over makes the latch behind the candidate look again", arguments: [false, true])
+    @Test(
+        "A hand-over wakes the LeaderLatch behind the chosen candidate with a deletion event", arguments: [false, true])
     func handOver(isCandidateLatch: Bool) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -116,7 +117,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A latch that has lost its node in a hand-over still looks again after an announcement")
+    @Test("A LeaderLatch that lost its node in a failed hand-over still sees a deletion event after an announcement")
     func latchWithoutNode() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -131,7 +132,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A hand-over finds a candidate that has moved since it was listed")
+    @Test("A hand-over finds a candidate that has rejoined with a new node since it was listed")
     func movedCandidate() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -147,7 +148,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A revocation that would stall a latch is left out, with a warning")
+    @Test("A revocation request that would stall a LeaderLatch is skipped with a warning")
     func revocation() async throws {
         try await Live.run { live in
             let recorder = ClientRecorder()
@@ -162,7 +163,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A hand-over past a latch deletes no waiting candidate, and the last of them removes the record")
+    @Test("A hand-over past a LeaderLatch keeps the waiting candidates, and the last of them deletes the record")
     func handOverPastLatch() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -188,7 +189,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("A hand-over to the only waiting candidate leaves no record")
+    @Test("A hand-over to the only waiting candidate leaves no hand-over record")
     func handOverPastNobody() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -202,7 +203,7 @@ struct LeaderLatchTests {
         }
     }
 
-    @Test("The leader after an announcement adds no child while a latch waits, and its token is below the latch's")
+    @Test("The leader after an announcement adds no child while a LeaderLatch waits, and has a lower token than it")
     func latchBehindNextLeader() async throws {
         try await Live.run { live in
             let client = try await live.connect()

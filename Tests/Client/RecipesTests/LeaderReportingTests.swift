@@ -71,7 +71,7 @@ struct LeaderReportingTests {
         }
     }
 
-    @Test("A cancelled singleton reports no warning, even if its service answers with an error of its own")
+    @Test("A cancelled singleton reports no warning, even if its service then throws an error of its own")
     func cancellation() async throws {
         try await Live.run { live in
             let (recorder, started) = (ClientRecorder(), OneShot<Void>())
@@ -135,7 +135,7 @@ struct LeaderReportingTests {
         }
     }
 
-    @Test("A release that the servers refuse is reported")
+    @Test("A lock release that the server refuses is reported as a failure event")
     func refusedRelease() async throws {
         try await Live.run { live in
             let recorder = ClientRecorder()

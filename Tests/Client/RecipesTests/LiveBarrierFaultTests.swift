@@ -34,7 +34,7 @@ struct LiveBarrierFaultTests {
     }
 
     @Test(
-        "The connection fails at any step: both members pass", arguments: Form.allCases,
+        "Both members pass every kind of barrier when one's connection fails at any step", arguments: Form.allCases,
         LostConnectionTests.Fault.allCases)
     func lostConnection(_ form: Form, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
@@ -56,7 +56,7 @@ struct LiveBarrierFaultTests {
         }
     }
 
-    @Test("A gate that opens while the connection of those who wait is lost lets them through")
+    @Test("A waiter passes a gate that opens while the waiter's connection is lost")
     func lostAtGate() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -79,7 +79,7 @@ struct LiveBarrierFaultTests {
     }
 
     @Test(
-        "Cancelled at any step, a member is gone from the barrier",
+        "A member that is cancelled at any step is removed from the barrier",
         arguments: [Form.double, .doubleBreaking, .count, .countBreaking])
     func cancelled(_ form: Form) async throws {
         try await Live.run { live in
@@ -104,7 +104,7 @@ struct LiveBarrierFaultTests {
     }
 
     @Test(
-        "Cancelled at any step, a member that had come is missed by all",
+        "A member that is cancelled at any step after it has arrived breaks the barrier for all waiting members",
         arguments: [Form.doubleBreaking, .countBreaking])
     func missed(_ form: Form) async throws {
         try await Live.run { live in
@@ -138,7 +138,7 @@ struct LiveBarrierFaultTests {
     }
 
     @Test(
-        "A member that comes and goes before anybody looks is missed too",
+        "A member that arrives and leaves between two listings still breaks the barrier",
         arguments: [Form.doubleBreaking, .countBreaking])
     func unseen(_ form: Form) async throws {
         try await Live.run { live in
@@ -151,7 +151,7 @@ struct LiveBarrierFaultTests {
         }
     }
 
-    @Test("Cancelled at any step of leaving, a member has left, and the other is not held up")
+    @Test("A member that is cancelled at any step of leaving a double barrier does not block the other member")
     func leavingCancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -179,7 +179,9 @@ struct LiveBarrierFaultTests {
         }
     }
 
-    @Test("A session that ends at any step ends the call, and nobody else is stuck", arguments: Form.allCases)
+    @Test(
+        "A session expiry at any step ends that member's barrier call, and does not leave the others stuck",
+        arguments: Form.allCases)
     func expired(_ form: Form) async throws {
         try await Live.run { live in
             let (other, third) = (try await live.connect(), try await live.connect())

@@ -10,7 +10,7 @@ import Testing
 /// Gates, barriers and latches against a server.
 @Suite("Barriers", .onServer, .live)
 struct LiveBarrierTests {
-    @Test("A round that has ended is counted, so that a late member opens no other; what somebody keeps there stays")
+    @Test("Ending a double barrier's round increments the version of an empty node, and leaves other data untouched")
     func roundsAreCounted() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -26,7 +26,7 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("A gate holds up everybody as long as it is closed")
+    @Test("A gate blocks callers until it is opened, or until the session that closed it temporarily ends")
     func gate() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -50,7 +50,9 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("Members enter together and leave together, round after round on the same path", arguments: [false, true])
+    @Test(
+        "Members enter and leave a double barrier together, for several rounds at the same path",
+        arguments: [false, true])
     func doubleBarrier(_ breaks: Bool) async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
@@ -76,7 +78,7 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("A member that gives up or dies breaks the barrier, where that was asked for; else another takes its place")
+    @Test("A member that dies breaks a double barrier if breaks is set, and can otherwise be replaced")
     func brokenDoubleBarrier() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -105,7 +107,7 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("Scoped: the body runs when all are there; a body that throws does not hold up the others")
+    @Test("DoubleBarrier.together runs the bodies once all members are there, and one that throws blocks no other")
     func together() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -130,7 +132,9 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("A count barrier opens for as many as its node says, round after round", arguments: [false, true])
+    @Test(
+        "A count barrier opens in every round when its count is reached, and refuses a different count",
+        arguments: [false, true])
     func countBarrier(_ breaks: Bool) async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
@@ -162,7 +166,7 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("A member that gives up breaks its round, and only that")
+    @Test("A cancelled member breaks the current round of a count barrier, but not the next round")
     func brokenCountBarrier() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -182,7 +186,7 @@ struct LiveBarrierTests {
         }
     }
 
-    @Test("A latch opens once all have counted, a name counts once, and it stays open")
+    @Test("A latch opens at zero and stays open, and a repeated count-down under one name counts once")
     func latch() async throws {
         try await Live.run { live in
             let client = try await live.connect()

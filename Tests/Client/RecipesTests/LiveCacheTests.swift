@@ -20,7 +20,7 @@ struct LiveCacheTests {
         Issue.record("the changes have ended")
     }
 
-    @Test("A node cache waits for its node and follows it through change, deletion and remaking")
+    @Test("A node cache follows its node through creation, change, deletion and recreation")
     func node() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -50,7 +50,7 @@ struct LiveCacheTests {
 
     struct Missed: Error {}
 
-    @Test("A children cache holds the children and their values, not the node itself and nothing deeper")
+    @Test("A children cache holds the children and their values, but not the parent or deeper nodes")
     func children() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -70,7 +70,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("A dropped cache stops, and the server forgets its watch")
+    @Test("A cache that is no longer referenced stops, and the server forgets its watch")
     func dropped() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -83,7 +83,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("More than the limit ends a cache with an error for everybody")
+    @Test("A cache that exceeds its node limit fails its change stream and its ready call with quotaExceeded")
     func overflow() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -101,7 +101,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("A session that ends ends the cache; what was read stays")
+    @Test("A session expiry ends a cache with an error, and the cached data stays readable")
     func expired() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -118,7 +118,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("Waiting for readiness ends with the deadline, with cancellation, and with the cache")
+    @Test("Waiting for a cache to fill ends on a timeout, on cancellation, or when the cache fails")
     func readiness() async throws {
         let core = CacheCore(path: "/c", of: try EnsembleClient(connectingTo: LiveServer.servers))
         await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/c")) {
@@ -133,7 +133,7 @@ struct LiveCacheTests {
         await #expect(throws: ZooKeeperError(.sessionExpired, path: "/c")) { try await ended.value }
     }
 
-    @Test("Whatever happens to a tree and to the connection, every cache comes to hold what the server holds")
+    @Test("Every kind of cache converges on the server's tree after random writes and dropped connections")
     func churn() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -203,7 +203,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("Without persistent watches one-shot watches keep a subtree just as well")
+    @Test("A subtree cache follows creations, changes and deletions with one-shot watches alone")
     func oneShot() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -226,7 +226,7 @@ struct LiveCacheTests {
         }
     }
 
-    @Test("A lost connection makes a cache stale; what was read stays readable")
+    @Test("A lost connection marks a cache as stale, and the cached data stays readable")
     func stale() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)

@@ -12,7 +12,7 @@ struct LiveConfigurationTests {
         var rate: Int
     }
 
-    @Test("Publishing needs what it expects: nothing, a version, or anything")
+    @Test("A conditional publish succeeds only if the node is absent or has the version that it expects")
     func publish() async throws {
         try await Live.run { live in
             let configuration = SharedConfiguration<Limits>(try await live.connect(), at: live.path + "/a/limits")
@@ -38,7 +38,7 @@ struct LiveConfigurationTests {
         }
     }
 
-    @Test("Concurrent updates all take effect")
+    @Test("Concurrent updates of a configuration all take effect")
     func update() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
@@ -57,7 +57,7 @@ struct LiveConfigurationTests {
         }
     }
 
-    @Test("Subscribers get the latest, and are told exactly how many revisions they missed")
+    @Test("A slow subscriber gets the latest revision and the exact number of revisions that it skipped")
     func skipped() async throws {
         try await Live.run { live in
             let publisher = SharedConfiguration<String>(try await live.connect(), at: live.path)
@@ -75,7 +75,7 @@ struct LiveConfigurationTests {
         }
     }
 
-    @Test("Data that is no value is passed over and counted, and the last good value stays")
+    @Test("A subscription skips and counts an undecodable revision, and the last good value stays available")
     func invalid() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -93,7 +93,7 @@ struct LiveConfigurationTests {
         }
     }
 
-    @Test("A deleted node changes nothing until it is made anew, which is told")
+    @Test("A deleted configuration keeps its last good value, and its next revision is marked as recreated")
     func recreated() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -111,7 +111,7 @@ struct LiveConfigurationTests {
         }
     }
 
-    @Test("A cancelled subscription ends, one whose session is over throws")
+    @Test("A configuration subscription ends quietly when cancelled, and throws when its session expires")
     func ends() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -131,7 +131,7 @@ struct LiveConfigurationTests {
 @Suite("Sequential ids", .onServer, .live)
 struct LiveSequentialIDsTests {
     @Test(
-        "Concurrent tasks of several sessions draw different numbers",
+        "Concurrent tasks of several sessions draw distinct ids that increase within each task",
         arguments: [
             SequentialIDs.Form.sequentialNodes(), .sequentialNodes(kept: true), .blocks(of: 1), .blocks(of: 7),
         ])
@@ -161,7 +161,7 @@ struct LiveSequentialIDsTests {
         }
     }
 
-    @Test("A damaged counter and one made anew are refused, not reused")
+    @Test("Block ids fail instead of repeating when their counter is corrupt, exhausted, deleted or recreated")
     func damaged() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Counters and shared values", .onServer, .live)
 struct LiveCounterTests {
-    @Test("Every addition of concurrent tasks and sessions counts once, and each sees its own step")
+    @Test("Concurrent additions to a counter each count once and return their own before and after values")
     func additions() async throws {
         try await Live.run { live in
             let path = live.path + "/a/counter"
@@ -32,7 +32,7 @@ struct LiveCounterTests {
         }
     }
 
-    @Test("Reading, setting and comparing")
+    @Test("A counter supports get, set, compareAndSet and updates, and rejects overflow and corrupt data")
     func comparing() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -59,7 +59,7 @@ struct LiveCounterTests {
         }
     }
 
-    @Test("A counter keeps the number of bytes that it was made with, and its range")
+    @Test("A counter stored in four bytes keeps that width and rejects values beyond 32 bits")
     func fourBytes() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -74,7 +74,7 @@ struct LiveCounterTests {
         }
     }
 
-    @Test("The connection fails at any step of an addition: it counts once, or the outcome is said to be unknown")
+    @Test("An addition counts exactly once when the connection fails at any step, even if it throws connectionLoss")
     func lostConnections() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -107,7 +107,7 @@ struct LiveCounterTests {
         }
     }
 
-    @Test("A shared value is seeded once, compared and followed")
+    @Test("A shared value is seeded only once, checks versions in compareAndSet, and streams its updates")
     func sharedValue() async throws {
         try await Live.run { live in
             let client = try await live.connect()

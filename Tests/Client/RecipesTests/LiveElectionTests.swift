@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Master election", .onServer, .live)
 struct LiveElectionTests {
-    @Test("The first candidate leads, the second follows when it resigns")
+    @Test("The first candidate leads, and the second leads with a higher token after the first resigns")
     func succession() async throws {
         try await Live.run { live in
             let first = MasterElection(try await live.connect(), at: live.path, identity: "one")
@@ -30,7 +30,7 @@ struct LiveElectionTests {
         }
     }
 
-    @Test("When the leader's session is killed the next candidate leads, and run() competes again after a lost term")
+    @Test("The next candidate leads when the leader's session expires, and run() campaigns again after a lost term")
     func failover() async throws {
         try await Live.run { live in
             let leader = try await live.connect()
@@ -67,7 +67,7 @@ struct LiveElectionTests {
         }
     }
 
-    @Test("run() leads again when asked and ends with the body's error")
+    @Test("MasterElection.run() leads again on competeAgain, and ends with the error that its body throws")
     func runAgain() async throws {
         struct Failure: Error {}
         try await Live.run { live in
@@ -88,7 +88,7 @@ struct LiveElectionTests {
         }
     }
 
-    @Test("Roles follow each other: candidate, leader, deposed, candidate again; leaving ends the candidacy")
+    @Test("The roles stream yields candidate, leader, deposed and candidate again, and leaving it ends the candidacy")
     func roles() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -110,7 +110,7 @@ struct LiveElectionTests {
         }
     }
 
-    @Test("A cancelled iteration of roles resigns")
+    @Test("Cancelling the iteration over an election's roles resigns the leadership")
     func rolesCancelled() async throws {
         try await Live.run { live in
             let election = MasterElection(try await live.connect(), at: live.path)
@@ -126,7 +126,7 @@ struct LiveElectionTests {
         }
     }
 
-    @Test("Followers see who leads: nobody, the leader, its announcement, its successor, nobody")
+    @Test("The leaders stream reports no leader, the new leader, its announcement and its resignation")
     func leaders() async throws {
         try await Live.run { live in
             let election = MasterElection(try await live.connect(), at: live.path, identity: "a")

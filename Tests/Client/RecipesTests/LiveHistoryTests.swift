@@ -13,7 +13,7 @@ struct LiveHistoryTests {
         var rate: Int
     }
 
-    @Test("The last revisions are kept, and going back to one publishes it anew")
+    @Test("A configuration keeps its last revisions, and a rollback publishes an old value as a new revision")
     func history() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -40,7 +40,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("A value without history gets one; what is expected must be there")
+    @Test("A history can be added to an existing configuration, and conditional publishes are still checked")
     func later() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -80,7 +80,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("The connection fails at any step: value and history stay in step, and unknown is said to be unknown")
+    @Test("A configuration and its history stay consistent when the connection fails at any step of a publish")
     func lostConnections() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -114,7 +114,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("What is not valid is not published, and not believed when others publish it")
+    @Test("A value that fails validation is not published, and is rejected when another client publishes it")
     func validation() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -132,7 +132,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("The newest revision comes back from its file, until a server tells a newer one")
+    @Test("A configuration starts from its backup file until a newer revision arrives, and reports an unusable file")
     func backup() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -165,7 +165,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("A backup is read whole or not at all")
+    @Test("A backup survives a round trip, and is rejected if it is truncated or its content is corrupt")
     func backupBytes() {
         let content = ConfigurationBackup.Content(
             version: -3, zxid: Zxid(rawValue: .max), writtenMilliseconds: 5, bytes: Array("a\nb".utf8))
@@ -179,7 +179,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("Publishers learn who has applied a revision and who has refused it")
+    @Test("A publisher learns which subscribers have applied a revision and which have refused it")
     func answers() async throws {
         try await Live.run { live in
             let limits = SharedConfiguration<Limits>(try await live.connect(), at: live.path)
@@ -216,7 +216,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("Several keys are switched at once: readers never see a mixture, whoever publishes")
+    @Test("A configuration set switches all keys atomically under concurrent publishers, and can be rolled back")
     func several() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -275,7 +275,7 @@ struct LiveHistoryTests {
         try await set.update { draft in for key in ["left", "right", publisher] { try draft.set(key, to: text) } }
     }
 
-    @Test("Whoever is overtaken at any step of a publication begins again, over what the other has published")
+    @Test("A set update that another publisher overtakes at any step is retried on top of that publisher's values")
     func overtaken() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -297,7 +297,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("The connection fails at any step of a publication: the set is switched whole, or not at all")
+    @Test("A configuration set switches all keys or none when a reply is lost at any step of an update")
     func lostSwitch() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -323,7 +323,7 @@ struct LiveHistoryTests {
         }
     }
 
-    @Test("The version that is pointed at is not removed; a pointer to nothing is an error")
+    @Test("A configuration set never removes its current version, and throws if its pointer names no version")
     func pointers() async throws {
         try await Live.run { live in
             let client = try await live.connect()

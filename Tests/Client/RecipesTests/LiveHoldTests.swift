@@ -12,7 +12,7 @@ import Testing
 struct LiveHoldTests {
     // MARK: Revocation
 
-    @Test("A holder hears that it is asked to give up, before and after it listens; the request is Curator's")
+    @Test("A holder sees a revocation request in Curator's format, whether it listens before or after the request")
     func revocation() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -33,7 +33,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("A holder that is not asked learns that its hold has ended; listening can be cancelled")
+    @Test("Waiting for a revocation request returns false after a release, and can be cancelled")
     func notRevoked() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -54,7 +54,7 @@ struct LiveHoldTests {
     // MARK: Sequencers
 
     @Test(
-        "A sequencer is valid exactly as long as the hold, for whoever gets it as text",
+        "A sequencer passed as text is valid during its hold and never afterwards, even if the lock is taken again",
         arguments: AnyRecipe.Kind.allCases)
     func sequencer(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
@@ -83,7 +83,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("Sequencers count from the root, whatever the clients' chroots; bad texts are none")
+    @Test("A sequencer's path is independent of the client's chroot, and malformed sequencer text is rejected")
     func sequencerText() async throws {
         try await Live.run { live in
             let root = try await live.connect()
@@ -107,7 +107,7 @@ struct LiveHoldTests {
 
     // MARK: Reentrancy
 
-    @Test("Scopes inside of each other share one hold, which ends with the last of them")
+    @Test("Nested scopes of a reentrant lock share one hold, which ends with the outermost scope")
     func reentrant() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -133,7 +133,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("Scopes side by side take turns, also in a scope that is nested itself")
+    @Test("Concurrent sibling scopes inside a reentrant lock run one at a time, and can nest further")
     func siblings() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -160,7 +160,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("Whoever waits for its turn beside another scope heeds its deadline, a try and cancellation")
+    @Test("A reentrant scope that waits for its sibling respects a timeout, tryWithLock and cancellation")
     func siblingsThatWait() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -186,7 +186,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("A task that outlives the outer scope keeps the hold until its own scope has ended")
+    @Test("A task that outlives a reentrant lock's outer scope keeps the lock until its own scope ends")
     func reentrantTask() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -213,7 +213,7 @@ struct LiveHoldTests {
 
     // MARK: Position
 
-    @Test("A waiter is told how many are before it, at first and when some have gone")
+    @Test("A lock waiter is told its position when it joins, and again as contenders ahead of it leave")
     func position() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -250,7 +250,7 @@ struct LiveHoldTests {
 
     // MARK: Upgradable readers
 
-    @Test("An upgradable reader reads with those before it, keeps others behind it, and writes when they have gone")
+    @Test("An upgradable reader shares with earlier readers, blocks later ones, and upgrades when the earlier leave")
     func upgrade() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -284,7 +284,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("Deciding not to write lets the readers behind in; losing the node ends the wait to write")
+    @Test("Downgrading an upgradable reader admits waiting readers, and losing its node fails a pending upgrade")
     func upgradeAbandoned() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -312,7 +312,7 @@ struct LiveHoldTests {
         }
     }
 
-    @Test("Cancelled while it waits to write, it goes on to read")
+    @Test("An upgradable reader keeps its read lock when its upgrade is cancelled or times out")
     func upgradeCancelled() async throws {
         try await Live.run { live in
             let lock = ReadWriteLock(try await live.connect(), at: live.path)

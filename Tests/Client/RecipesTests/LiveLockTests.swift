@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Locks", .onServer, .live)
 struct LiveLockTests {
-    @Test("An uncontended lock costs two requests to get and one to give up")
+    @Test("An uncontended lock takes at most three requests to acquire and release")
     func cost() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -22,7 +22,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("Contenders are listed in order with identity, session and role")
+    @Test("A lock lists its contenders in order, with their identity, session and whether they hold it")
     func contenders() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -46,7 +46,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("Contenders of other libraries are respected, whatever their prefix")
+    @Test("A lock waits for another library's contender whose node has a different prefix")
     func strangers() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -62,7 +62,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("A task that waits for what it holds is told, at any depth; another lock is no problem")
+    @Test("A task that waits for a lock that it already holds gets selfDeadlock, but may nest a different lock")
     func selfDeadlock() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -87,7 +87,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("The body's result and its error come through, and the lock is released in both cases")
+    @Test("withLock passes on the body's result or error, and releases the lock in both cases")
     func bodyResult() async throws {
         struct Failure: Error, Equatable {}
         try await Live.run { live in
@@ -98,7 +98,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("Cancelling the caller cancels the body, and the lock is released when the call returns")
+    @Test("Cancelling the caller of withLock cancels the body, and the lock is released when the call returns")
     func callerCancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -117,7 +117,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("A grant that is dropped is released")
+    @Test("A lock grant that is no longer referenced is released")
     func dropped() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -128,7 +128,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("Waiting for a loss returns nil after a release, and can be cancelled")
+    @Test("Waiting for a grant's loss returns nil after a release, and can be cancelled")
     func lostAfterRelease() async throws {
         try await Live.run { live in
             let grant = try await DistributedLock(try await live.connect(), at: live.path).acquire()
@@ -142,7 +142,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("The parent of a fair lock is a container where the server knows them, that of the simple form is persistent")
+    @Test("A fair lock's parent is a container if the server supports them, and a first-come lock's is persistent")
     func parents() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -153,7 +153,7 @@ struct LiveLockTests {
         }
     }
 
-    @Test("A bad path is an error, not a trap")
+    @Test("Acquiring a lock at an invalid path throws instead of trapping")
     func badPath() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -167,7 +167,7 @@ struct LiveLockTests {
 
 @Suite("Read/write lock", .onServer, .live)
 struct LiveReadWriteLockTests {
-    @Test("Readers share, writers exclude everybody")
+    @Test("Readers share a read-write lock, and a writer excludes both readers and writers")
     func sharing() async throws {
         try await Live.run { live in
             let lock = ReadWriteLock(try await live.connect(), at: live.path)
@@ -188,7 +188,7 @@ struct LiveReadWriteLockTests {
         }
     }
 
-    @Test("Readers and writers at once: no writer ever meets anybody")
+    @Test("Under concurrent readers and writers, a writer never overlaps with another holder")
     func exclusion() async throws {
         try await Live.run { live in
             let counter = UnprotectedCounter()
@@ -237,7 +237,7 @@ struct LiveReadWriteLockTests {
         }
     }
 
-    @Test("A downgrade lets readers in, no writer before them, and keeps the token")
+    @Test("Downgrading a write lock keeps its token and admits the waiting reader, but not the waiting writer")
     func downgrade() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -263,7 +263,7 @@ struct LiveReadWriteLockTests {
         }
     }
 
-    @Test("Reading inside of writing is a deadlock with oneself and is told")
+    @Test("Acquiring a read lock inside a write lock, or the reverse, throws selfDeadlock")
     func selfDeadlock() async throws {
         try await Live.run { live in
             let lock = ReadWriteLock(try await live.connect(), at: live.path)

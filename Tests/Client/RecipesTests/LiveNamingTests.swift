@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Worker slots", .onServer, .live)
 struct LiveWorkerSlotsTests {
-    @Test("Workers get the lowest free numbers, and what is given back goes to the next")
+    @Test("Workers get the lowest free slot numbers, and a released number is reused")
     func lowest() async throws {
         try await Live.run { live in
             let slots = WorkerSlots(try await live.connect(), at: live.path, count: 3, identity: "us")
@@ -35,7 +35,7 @@ struct LiveWorkerSlotsTests {
         }
     }
 
-    @Test("Many workers at once never share a number, and each gets its turn")
+    @Test("Concurrent workers never share a slot number, and all of them get a slot")
     func exclusive() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -61,7 +61,7 @@ struct LiveWorkerSlotsTests {
         }
     }
 
-    @Test("S7: cancelled at any point, nothing is left and the number is free")
+    @Test("S7: a slot acquire that is cancelled at any step leaves no holder, and the slot is free")
     func cancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -92,7 +92,7 @@ struct LiveWorkerSlotsTests {
         }
     }
 
-    @Test("The connection fails at any step: a number is taken all the same, once")
+    @Test("A worker acquires exactly one slot when its connection fails at any step")
     func lostConnections() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -114,7 +114,7 @@ struct LiveWorkerSlotsTests {
         }
     }
 
-    @Test("S9: a session that ends at any point ends the attempt or the hold, and the number is free")
+    @Test("S9: a session expiry at any step ends the slot acquire or the hold, and frees the slot")
     func expiredAnywhere() async throws {
         try await Live.run { live in
             let rival = WorkerSlots(try await live.connect(), at: live.path, count: 1)
@@ -144,7 +144,7 @@ struct LiveWorkerSlotsTests {
         }
     }
 
-    @Test("A session that ends frees its number and tells its holder")
+    @Test("A session expiry frees a worker's slot for the next waiter, and notifies the holder")
     func expired() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -169,7 +169,7 @@ struct LiveServicesTests {
         ServiceInstance(service: "orders", id: id, address: "10.0.0.7", port: 80, metadata: Place(zone: zone))
     }
 
-    @Test("What is registered is found, with its metadata, until it is given up")
+    @Test("A registered service instance is found with its metadata and can be updated, until it is released")
     func register() async throws {
         try await Live.run { live in
             let services = Services<Place>(try await live.connect(), at: live.path)
@@ -203,7 +203,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("A registration that is dropped is given up")
+    @Test("A service registration that is no longer referenced is released")
     func dropped() async throws {
         try await Live.run { live in
             let services = Services<Place>(try await live.connect(), at: live.path)
@@ -215,7 +215,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("A directory follows who comes, changes and goes, and what is no instance is passed over")
+    @Test("A service directory follows registrations, updates and releases, and skips undecodable nodes")
     func directory() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -243,7 +243,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("Picks count their uses, and failures are passed over")
+    @Test("The least-used picker counts calls in progress, and avoids an instance whose call has failed")
     func uses() async throws {
         try await Live.run { live in
             let services = Services<Place>(try await live.connect(), at: live.path)
@@ -265,7 +265,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("A node that somebody removes is made again; one that another session takes ends the registration")
+    @Test("A registration recreates its deleted node, but ends as replaced when another session takes its id")
     func upkeep() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -289,7 +289,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("A session that ends tells, and the next session registers again")
+    @Test("A registration fails when its session expires, and a new session can register the instance again")
     func expired() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -306,7 +306,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("S7: registering that is cancelled or whose connection fails at any point leaves nothing, or one node")
+    @Test("S7: registering leaves one node or none when it is cancelled or its connection fails at any step")
     func interrupted() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -342,7 +342,7 @@ struct LiveServicesTests {
         }
     }
 
-    @Test("The JSON is Curator's: its own is read, and ours has all its members")
+    @Test("A service instance is read from Curator's JSON, and is written with all of Curator's fields")
     func json() throws {
         let curator = """
             {"name":"orders","id":"7","address":"h","port":8080,"sslPort":null,"payload":{"@class":"x.Y","zone":"b"},\

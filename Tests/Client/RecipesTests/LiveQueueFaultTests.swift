@@ -28,7 +28,8 @@ struct LiveQueueFaultTests {
     }
 
     @Test(
-        "The connection fails at any step: what was to be done is done once", arguments: Operation.allCases,
+        "A put, take or receive takes effect exactly once when the connection fails at any step",
+        arguments: Operation.allCases,
         LostConnectionTests.Fault.allCases)
     func lostConnection(_ operation: Operation, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
@@ -53,7 +54,9 @@ struct LiveQueueFaultTests {
         }
     }
 
-    @Test("Cancelled at any step, it is done or not, and says which", arguments: Operation.allCases)
+    @Test(
+        "A put, take or receive that is cancelled at any step either succeeds or throws without effect",
+        arguments: Operation.allCases)
     func cancelled(_ operation: Operation) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -87,7 +90,8 @@ struct LiveQueueFaultTests {
     }
 
     @Test(
-        "Whoever waits for an item and is cancelled at any step leaves the line", arguments: [Operation.take, .consume])
+        "A waiting consumer that is cancelled at any step stops waiting and loses no item",
+        arguments: [Operation.take, .consume])
     func waiterCancelled(_ operation: Operation) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -116,7 +120,7 @@ struct LiveQueueFaultTests {
         }
     }
 
-    @Test("Whoever waits for room and is cancelled at any step leaves the line, and its item is there or not")
+    @Test("A producer at a full queue that is cancelled at any step stops waiting, and adds its item only on success")
     func producerCancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -147,7 +151,7 @@ struct LiveQueueFaultTests {
     }
 
     @Test(
-        "The connection of whoever waits for an item fails at any step: the item is got, once",
+        "A waiting consumer gets the item exactly once when its connection fails at any step",
         arguments: [Operation.take, .consume], LostConnectionTests.Fault.allCases)
     func waiterDisconnected(_ operation: Operation, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
@@ -173,7 +177,7 @@ struct LiveQueueFaultTests {
     }
 
     @Test(
-        "The session of whoever waits for an item ends at any step: who is behind gets its turn",
+        "When a waiting consumer's session expires at any step, the next consumer still gets an item",
         arguments: [Operation.take, .consume])
     func waiterExpired(_ operation: Operation) async throws {
         try await Live.run { live in
@@ -203,7 +207,7 @@ struct LiveQueueFaultTests {
     }
 
     @Test(
-        "The answer is lost, and the caller leaves before it is known what was done: what was got is free again",
+        "An item is available again if the reply to its take or claim is lost and the caller is then cancelled",
         arguments: [Operation.take, .consume])
     func leftUnanswered(_ operation: Operation) async throws {
         try await Live.run { live in
@@ -235,7 +239,7 @@ struct LiveQueueFaultTests {
         }
     }
 
-    @Test("A claim whose answer is read only after the hold window has closed is not handed out")
+    @Test("A claimed item is not delivered if the claim's reply is read only after the hold window has closed")
     func lateClaim() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -260,7 +264,9 @@ struct LiveQueueFaultTests {
         }
     }
 
-    @Test("A session that ends at any step ends the call, and claimed items return", arguments: Operation.allCases)
+    @Test(
+        "A session expiry at any step ends a queue call, and all remaining items can still be taken",
+        arguments: Operation.allCases)
     func expired(_ operation: Operation) async throws {
         try await Live.run { live in
             let observer = DistributedQueue<String>(try await live.connect(), at: live.path, deliveries: nil)

@@ -16,7 +16,7 @@ private struct Job: Codable, QueueItem, Equatable {
 /// Queues against a server: order, bounds, claims, dead letters, and what the nodes look like.
 @Suite("Queues", .onServer, .live)
 struct LiveQueueTests {
-    @Test("What was put first is taken first, typed and as bytes; the nodes are those of ZooKeeper's own queue")
+    @Test("A queue delivers typed and raw items in FIFO order, with the node names of ZooKeeper's own queue recipe")
     func firstInFirstOut() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -38,7 +38,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Many producers and many consumers: each item is taken once, none is left")
+    @Test("With many producers and consumers, each item is taken exactly once and none is left")
     func manyOfBoth() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -67,7 +67,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Whoever waits for an item gets it, and one that comes wakes one of those who wait")
+    @Test("Twenty waiting consumers each get one item, without all of them waking for every put")
     func waiting() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -98,7 +98,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("A full queue makes whoever puts wait, or says so")
+    @Test("On a full queue tryPut returns false, and put times out or waits until an item is taken")
     func bounded() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -118,7 +118,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("A consumer that throws gets the item again, at last it is a dead letter; what is no item is one at once")
+    @Test("A failing item becomes a dead letter after its last delivery, and an undecodable item at once")
     func deadLetters() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -153,7 +153,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("An outage of what the items need burns none of them: they wait, and are done afterwards")
+    @Test("A consumer's retry pauses keep items out of the dead letters while its handler fails temporarily")
     func failingConsumer() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -186,7 +186,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("An item that is given back for a while is nobody's until then")
+    @Test("An item that is given back with a delay is not delivered again before the delay has passed")
     func postponed() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -204,7 +204,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Dead letters can be put back, and are new items then")
+    @Test("Retried dead letters return to the queue as new items, with a fresh delivery count or priority")
     func retried() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -229,7 +229,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("What a consumer has claimed nobody else gets, until its session ends")
+    @Test("A claimed item goes to no other consumer until the claiming session expires")
     func claims() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -260,7 +260,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("A delivery that is dropped returns; one whose claim was removed cannot be finished")
+    @Test("An abandoned delivery returns to the queue, and a delivery whose claim was deleted cannot be finished")
     func droppedDelivery() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -280,7 +280,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Priorities: the lowest first, in order of arrival among equals, negative ones too")
+    @Test("A priority queue delivers the lowest priority number first, even if negative, and ties in arrival order")
     func priorities() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -305,7 +305,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Delays: nothing before its moment; whoever waits gets it then")
+    @Test("A delay queue delivers no item before it is due, and a waiting consumer gets it when it is due")
     func delays() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -325,7 +325,7 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("Items of all layouts are taken in the order of their numbers; several in one envelope are put apart")
+    @Test("A queue takes items of all layouts in sequence order, and splits a Curator envelope of several items")
     func otherLayouts() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -24,7 +24,7 @@ final class UnprotectedCounter: Sendable {
 @Suite("Safety statement, on a server", .onServer, .live)
 struct LiveSafetyTests {
     @Test(
-        "S1: many tasks of many sessions increment an unprotected counter",
+        "S1: a lock lets tasks of several sessions increment an unprotected counter without losing an update",
         arguments: [DistributedLock.Order.fair, .firstCome])
     func exclusion(_ order: DistributedLock.Order) async throws {
         try await Live.run { live in
@@ -43,7 +43,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S2: tokens grow from grant to grant", arguments: [DistributedLock.Order.fair, .firstCome])
+    @Test("S2: a lock's fencing tokens grow from grant to grant", arguments: [DistributedLock.Order.fair, .firstCome])
     func tokens(_ order: DistributedLock.Order) async throws {
         try await Live.run { live in
             let tokens = Shared<[FencingToken]>([])
@@ -68,7 +68,7 @@ struct LiveSafetyTests {
     }
 
     @Test(
-        "S3: guarded writes happen while it is held and never after",
+        "S3: a guarded write succeeds while the lock is held, and fails after it is lost or released",
         arguments: [DistributedLock.Order.fair, .firstCome])
     func guarded(_ order: DistributedLock.Order) async throws {
         try await Live.run { live in
@@ -94,7 +94,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S3: an error of the guarded operations themselves is no loss")
+    @Test("S3: a guarded write whose own operation fails throws that error, and the lock stays held")
     func guardedError() async throws {
         try await Live.run { live in
             let lock = DistributedLock(try await live.connect(), at: live.path)
@@ -108,7 +108,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S4: a guard at the resource refuses the holder that has been overtaken")
+    @Test("S4: a fence guard refuses the token of a former holder once it has seen the new holder's token")
     func fenced() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -121,7 +121,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S5: a hold is within the client's window, and is not reported after its end")
+    @Test("S5: a grant is valid for at most the session timeout, and is not held after its session expires")
     func window() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -137,7 +137,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S6: the node of a grant belongs to the session, and its token is the transaction that made it")
+    @Test("S6: a grant's node belongs to its session, and its token is the zxid that created the node")
     func ownNode() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -152,7 +152,7 @@ struct LiveSafetyTests {
     }
 
     @Test(
-        "S7: an acquire that times out or only tries leaves nothing",
+        "S7: an acquire that times out and a failed tryAcquire leave no node behind",
         arguments: [DistributedLock.Order.fair, .firstCome])
     func noLitter(_ order: DistributedLock.Order) async throws {
         try await Live.run { live in
@@ -178,7 +178,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S8: a release wakes the next one only, in the order of arrival")
+    @Test("S8: a release wakes only the next waiter, and waiters get the lock in order of arrival")
     func wakeUps() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -201,7 +201,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S8: removing a waiter from the middle of the queue makes nobody wait for ever")
+    @Test("S8: when a node in the middle of a lock's queue is deleted, every waiter still gets the lock")
     func middleRemoved() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -223,7 +223,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S9: loss is told before the same client gets the next grant, and the body is cancelled")
+    @Test("S9: a lost grant is marked as lost before the same client gets the next grant")
     func lossBeforeGrant() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -242,7 +242,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S9: the body is cancelled when the hold ends, and withLock says why")
+    @Test("S9: withLock cancels its body and throws holdLost when the lock's node is deleted")
     func bodyCancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -265,7 +265,7 @@ struct LiveSafetyTests {
         }
     }
 
-    @Test("S10: terms of an election grow, and a killed leader's body is cancelled before it ends")
+    @Test("S10: a leader's body is cancelled when its session expires, and the next leader has a higher token")
     func election() async throws {
         try await Live.run { live in
             let leader = try await live.connect()

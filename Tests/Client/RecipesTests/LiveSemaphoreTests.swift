@@ -24,7 +24,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Many tasks of many sessions: never more leases than the limit, and all of them get one")
+    @Test("Concurrent tasks of several sessions never hold more leases than the limit, and all get a lease")
     func limit() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -54,7 +54,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Two round trips to get a lease and one to give it up, however many leases")
+    @Test("Acquiring and releasing a semaphore takes three round trips, for one permit or for five")
     func cost() async throws {
         try await Live.run { live in
             let semaphore = DistributedSemaphore(try await live.connect(), at: live.path, limit: 5)
@@ -67,7 +67,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("A raised limit lets waiters in at once, a cut takes nothing away and keeps newcomers out")
+    @Test("Raising a semaphore's limit admits a waiter, and lowering it keeps existing leases but blocks new ones")
     func changedLimit() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -100,7 +100,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Several leases at once, all or none; more than the limit are refused; one that goes ends the hold")
+    @Test("Several permits are acquired all or none, up to the limit, and losing one lease loses the whole grant")
     func permits() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -123,7 +123,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("A lease that is lost through another hand leaves its rest to nobody")
+    @Test("When one lease of a grant is deleted, the grant's other leases are released")
     func partlyRemoved() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -135,7 +135,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Those who have leases and those who wait are told apart")
+    @Test("A semaphore lists its holders before its waiters, and marks which are which")
     func contenders() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -156,7 +156,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("A task that waits for its own leases is told; with room left it is none of our business")
+    @Test("Nested leases succeed up to the semaphore's limit, and one more throws selfDeadlock")
     func selfDeadlock() async throws {
         try await Live.run { live in
             let semaphore = DistributedSemaphore(try await live.connect(), at: live.path, limit: 2)
@@ -171,7 +171,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("One lease given back wakes the first in the queue only")
+    @Test("A released lease wakes only the first waiter, and waiters get leases in order of arrival")
     func order() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -194,7 +194,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("Who is removed from the queue queues again and gets its turn")
+    @Test("A semaphore waiter whose node is deleted queues again and gets a lease")
     func removed() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -213,7 +213,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("The parent of the leases, which servers remove when it is empty, is made again, also for who waits")
+    @Test("A semaphore recreates the deleted parent of its leases, also for a caller that has to wait")
     func emptyParent() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -235,7 +235,7 @@ struct LiveSemaphoreTests {
         }
     }
 
-    @Test("A limit that is not four bytes is refused, and nothing stays in the queue")
+    @Test("A shared semaphore limit that is not four bytes long is refused, and no contender is left behind")
     func badLimit() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -252,7 +252,7 @@ struct LiveSemaphoreTests {
     }
 
     @Test(
-        "A try that somebody overtakes at any step leaves nothing",
+        "A semaphore's or multi-lock's tryAcquire that races with a rival at any step leaves no stray node",
         arguments: [AnyRecipe.Kind.semaphore, .sharedLimit, .multiLock])
     func overtaken(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Lock delays, and the nodes of locks and elections", .onServer, .live)
 struct LockDelayTests {
-    @Test("After a lost session the next holder waits for the delay; after a release nobody does")
+    @Test("The next holder waits for the lock delay after a session expiry, but not after a release")
     func lockDelay() async throws {
         try await Live.run { live in
             let delay = Duration.milliseconds(300)
@@ -39,7 +39,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test("Tries find a delay and leave nothing but its date")
+    @Test("During a lock delay, tryAcquire fails and acquire times out, and both leave only the delay marker")
     func tryLockDelay() async throws {
         try await Live.run { live in
             let first = try await live.connect()
@@ -60,7 +60,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test("Tries get through when the delay is over, not before")
+    @Test("tryAcquire succeeds once the lock delay has passed, and not before")
     func tryAfterLockDelay() async throws {
         try await Live.run { live in
             let first = try await live.connect()
@@ -79,7 +79,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test("Several locks together wait for the delays at all of their paths, and tries leave nothing")
+    @Test("A multi-lock waits for a lock delay at any of its paths, and a failed tryAcquire leaves no contender")
     func jointLockDelay() async throws {
         try await Live.run { live in
             let (first, client) = (try await live.connect(), try await live.connect())
@@ -109,7 +109,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test("All nodes of a lock and of an election have the access control list that was asked for")
+    @Test("All nodes of a lock and of an election get the requested ACL")
     func accessControl() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -138,8 +138,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test(
-        "A removed node and a scope that ends with a loss leave the marker; cancelling a delayed waiter leaves nothing")
+    @Test("A deleted lock node leaves its delay marker, and a waiter cancelled during the delay leaves nothing")
     func delayedWaiterCancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -159,7 +158,7 @@ struct LockDelayTests {
         }
     }
 
-    @Test("Delays that make no sense are refused")
+    @Test("A lock delay is refused if it is negative, over an hour, or set on a first-come lock")
     func badDelays() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -20,7 +20,7 @@ struct LockKeyTests {
     ]
 
     @Test(
-        "Keys get the names that the manual's rule gives",
+        "Lock keys are escaped into the node names that the manual specifies",
         arguments: [
             ("account-7", "account-7"), ("ann@example.com", "ann@example.com"), ("a_b~C", "a_b~C"), ("", "%"),
             ("..", "..%"),
@@ -31,7 +31,7 @@ struct LockKeyTests {
         #expect(DistributedLock.nodeName(for: key) == name)
     }
 
-    @Test("A key is kept up to 200 characters, and abbreviated with its digest beyond")
+    @Test("A lock key of up to 200 characters is kept, and a longer key is abbreviated with its digest")
     func length() {
         let key = String(repeating: "a", count: 200)
         #expect(DistributedLock.nodeName(for: key) == key)
@@ -40,7 +40,7 @@ struct LockKeyTests {
     }
 
     @Test(
-        "Different keys get different names that are valid, short and no contender's",
+        "Different lock keys get different node names that are valid, short and not mistaken for contenders",
         arguments: 1...4 as ClosedRange<UInt64>)
     func properties(seed: UInt64) {
         var random = SeededRandom(seed: seed)
@@ -65,7 +65,7 @@ struct LockKeyTests {
         }
     }
 
-    @Test("No key gets the name of a child that the recipes reserve")
+    @Test("No lock key maps to a child name that a recipe reserves")
     func reserved() {
         let layouts: [any FixedChildren.Type] = [
             AgreementChild.self, CommandChannelChild.self, ConfigurationChild.self, OnceChild.self,
@@ -82,7 +82,7 @@ struct LockKeyTests {
         }
     }
 
-    @Test("Locks for awkward keys are held at once, and do not block the lock at their parent")
+    @Test("Locks for unusual keys can all be held together, and do not block the lock at their parent")
     func onServer() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -26,7 +26,7 @@ struct LostConnectionTests {
     }
 
     @Test(
-        "The connection fails at any step of an acquire: it is acquired all the same, with one node, and given back",
+        "An acquire succeeds with exactly one contender when the connection fails at any step",
         arguments: AnyRecipe.Kind.allCases, Fault.allCases)
     func duringAcquire(_ kind: AnyRecipe.Kind, _ fault: Fault) async throws {
         try await Live.run { live in
@@ -53,7 +53,9 @@ struct LostConnectionTests {
         }
     }
 
-    @Test("A waiter whose connection is lost keeps its place and its turn comes", arguments: AnyRecipe.Kind.allCases)
+    @Test(
+        "A waiter whose connection is dropped repeatedly keeps its place, and is granted when the holder releases",
+        arguments: AnyRecipe.Kind.allCases)
     func whileWaiting(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
             let (client, relay) = try await Self.relayed(live)
@@ -81,7 +83,7 @@ struct LostConnectionTests {
         }
     }
 
-    @Test("A holder whose connection is lost goes on within the hold window, and still releases")
+    @Test("A holder whose connection is lost keeps its lock within the hold window, and can still release it")
     func whileHolding() async throws {
         try await Live.run { live in
             let (client, relay) = try await Self.relayed(live)
@@ -98,7 +100,7 @@ struct LostConnectionTests {
         }
     }
 
-    @Test("A release whose answer is lost is finished in the background")
+    @Test("A lock release whose connection or reply is lost is finished in the background")
     func whileReleasing() async throws {
         try await Live.run { live in
             let (client, relay) = try await Self.relayed(live)
@@ -132,7 +134,7 @@ struct LostConnectionTests {
         }
     }
 
-    @Test("No server at all: the hold is lost by the client's own clock, and nobody is told twice")
+    @Test("Without a reachable server, a lock expires by the client's own clock and withLock throws holdLost")
     func noServer() async throws {
         try await Live.run { live in
             let port = try #require(LiveServer.servers.split(separator: ",").first?.split(separator: ":").last)

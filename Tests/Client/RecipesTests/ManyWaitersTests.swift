@@ -42,7 +42,7 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test("An item that is put wakes one of all who wait, and the next in line takes up its place")
+    @Test("With 200 consumers waiting at a queue, each put serves one and costs at most six listings")
     func queue() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -67,7 +67,7 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test("A lock: a release wakes one of a thousand who wait, and the last of them take no more memory than the first")
+    @Test("With 1,000 lock waiters, a release wakes one, and memory per waiter does not double as the queue grows")
     func lock() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
@@ -79,8 +79,7 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test(
-        "Writers: a release wakes one of a thousand who wait, and the last of them take no more memory than the first")
+    @Test("With 1,000 waiting writers, a release wakes one, and memory per waiter does not double as the queue grows")
     func writers() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
@@ -92,9 +91,7 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test(
-        "A semaphore: a release wakes one of a thousand who wait, and the last of them take no more memory than the first"
-    )
+    @Test("With 1,000 semaphore waiters, a release wakes one, and memory per waiter does not double as the queue grows")
     func semaphore() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Several locks together", .onServer, .live)
 struct LiveMultiLockTests {
-    @Test("Pairs of locks named in every order by many tasks: nobody waits for ever, nobody meets another")
+    @Test("Multi-locks that name pairs of locks in every order neither deadlock nor overlap")
     func noDeadlock() async throws {
         try await Live.run { live in
             let paths = ["/a", "/b", "/c"].map { live.path + $0 }
@@ -33,7 +33,7 @@ struct LiveMultiLockTests {
         }
     }
 
-    @Test("Single locks and readers contend with it, the token is one, and losing one lock loses all")
+    @Test("A multi-lock excludes single locks and readers, has one token, and is lost when one of its nodes is")
     func together() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -62,7 +62,7 @@ struct LiveMultiLockTests {
         }
     }
 
-    @Test("None, too many, or the same one twice are refused; a lock of the own task is told")
+    @Test("A multi-lock refuses an empty, oversized or repeated list of paths, and a lock that its task holds")
     func refused() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -81,7 +81,7 @@ struct LiveMultiLockTests {
         }
     }
 
-    @Test("Who is removed from one queue leaves the others, queues again everywhere and gets its turn")
+    @Test("A multi-lock waiter whose node is deleted at one path queues again at all paths and is granted")
     func removed() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -39,7 +39,7 @@ struct NamesTests {
         Timetable.self, Coded<Int>.self, Once.self,
     ]
 
-    @Test("Every type has a name of its own beside Foundation")
+    @Test("Every public type that Recipes exports can be named without ambiguity beside Foundation")
     func unambiguous() throws {
         let names = Set(Self.types.map { String(describing: $0).prefix { $0 != "<" } }.map(String.init))
         let top = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -63,7 +63,7 @@ struct NamesTests {
 
     /// Programs of earlier releases go on to compile.
     @available(*, deprecated)
-    @Test("Old names stand for the new ones")
+    @Test("Deprecated type names are aliases of the new types")
     func old() {
         let types: [Any.Type] = [Semaphore.self, Configuration<String>.self, ConclaveClient.Operation.self]
         #expect(

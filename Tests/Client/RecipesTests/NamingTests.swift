@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Numbers of workers")
 struct WorkerNumberTests {
-    @Test("The lowest number that no node stands for is free")
+    @Test("The lowest worker number without a node is chosen, and malformed node names are ignored")
     func lowest() {
         for (names, number) in [
             ([], 0), (["0_a"], 1), (["1_a", "x", "00_b", "7_c", "-1_d"], 0), (["0_a", "1_b", "3_c"], 2),
@@ -27,7 +27,7 @@ struct PickOrderTests {
         return rounds.map { ids in order.pick(from: ids, now: now, using: &random).map { ids[$0] } }
     }
 
-    @Test("Round robin takes one after the other, whoever comes and goes")
+    @Test("Round robin picks the instances in turn, even as instances come and go")
     func roundRobin() {
         let all: [NodeName] = ["a", "b", "c"]
         #expect(Self.picks(.roundRobin, [all, all, all, all]) == ["a", "b", "c", "a"])
@@ -35,7 +35,7 @@ struct PickOrderTests {
         #expect(Self.picks(.roundRobin, [[], ["x"]]) == [nil, "x"])
     }
 
-    @Test("Random reaches all, sticky stays as long as it can")
+    @Test("The random strategy reaches every instance, and the sticky strategy keeps its pick while it exists")
     func randomAndSticky() {
         let all: [NodeName] = ["a", "b", "c"]
         #expect(Set(Self.picks(.random, Array(repeating: all, count: 60))) == ["a", "b", "c"])
@@ -46,7 +46,7 @@ struct PickOrderTests {
         #expect(moved[1] == moved[2])
     }
 
-    @Test("Least used counts what is under way, and takes turns among equals")
+    @Test("The least-used strategy picks the instance with the fewest calls in progress, and rotates among ties")
     func leastUsed() {
         var order = PickOrder(.leastUsed)
         var random = SplitMix(seed: 1)
@@ -67,7 +67,7 @@ struct PickOrderTests {
         #expect(order.uses == ["a": 2, "c": 1])
     }
 
-    @Test("Who is avoided is picked only if there is no other, and again when the time is over")
+    @Test("A penalized instance is picked only if there is no other, until its penalty expires")
     func avoided() {
         var order = PickOrder(.roundRobin)
         var random = SplitMix(seed: 1)

@@ -14,7 +14,7 @@ private let decomposed = "Jose\u{301}"
 
 @Suite("Names are bytes")
 struct NodeNameTests {
-    @Test("Names that look alike are different keys, in the order of their bytes")
+    @Test("Node names that differ only in Unicode normalization are distinct keys, and sort by their bytes")
     func keys() {
         #expect(composed == decomposed)
         #expect(NodeName(composed) != NodeName(decomposed))
@@ -23,7 +23,7 @@ struct NodeNameTests {
         #expect(NodeName(ofNodeAt: "/a/b").text == "b")
     }
 
-    @Test("What has a slash in it is no name, whatever follows the slash")
+    @Test("A node name with a slash is invalid, even if a combining accent follows the slash")
     func slashes() {
         #expect(NodeName("a").isPossible)
         // A slash and a combining accent are one character to Swift.
@@ -32,14 +32,14 @@ struct NodeNameTests {
         #expect(String(node.name).isSameNode(as: "\u{301}b"))
     }
 
-    @Test("Text is cut between characters of Unicode")
+    @Test("Truncating text to a number of bytes never splits a Unicode character")
     func prefixes() {
         #expect("aé".prefix(bytes: 2) == "a")
         #expect("aé".prefix(bytes: 3) == "aé")
         #expect("abc".prefix(bytes: 0).isEmpty)
     }
 
-    @Test("Members whose names look alike get their own shares, and changes of a group tell them apart")
+    @Test("Share plans and group changes distinguish members whose names differ only in Unicode normalization")
     func members() {
         let plan = SharePlan.assign(["a", "b"], to: [composed, decomposed], keeping: [:])
         #expect(Set(names: plan.values) == Set(names: [composed, decomposed]))
@@ -51,7 +51,7 @@ struct NodeNameTests {
         #expect(change.left.first?.name.isSameNode(as: both[0].name) == true)
     }
 
-    @Test("Keys of a set that look alike are kept apart, also by a draft that changes others")
+    @Test("A configuration draft distinguishes keys that differ only in Unicode normalization")
     func drafts() throws {
         var draft = ConfigurationDraft(content: [NodeName(composed): [1], NodeName(decomposed): [2], "other": [3]])
         draft.values["other"] = nil
@@ -64,7 +64,7 @@ struct NodeNameTests {
 }
 
 struct StrangerTests {
-    @Test("A lock with a number that is gone at the look, and made again, is not taken for a contender")
+    @Test("A numbered child that is deleted and recreated as a persistent node is not mistaken for a contender")
     func madeAgain() {
         let names = ["0000000001"]
         var foreignNodes = ForeignNodes()
@@ -79,7 +79,7 @@ struct StrangerTests {
 
 @Suite("Names are bytes, on a server", .onServer, .live)
 struct LiveNodeNameTests {
-    @Test("Locks whose names look alike do not exclude each other, nor end each other's holds")
+    @Test("Locks whose names differ only in Unicode normalization can be held at the same time")
     func locks() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -94,7 +94,7 @@ struct LiveNodeNameTests {
         }
     }
 
-    @Test("Caches, groups and sets keep both of two nodes whose names look alike")
+    @Test("Caches, groups and configuration sets keep both of two names that differ only in Unicode normalization")
     func copies() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -118,7 +118,7 @@ struct LiveNodeNameTests {
         }
     }
 
-    @Test("A lock above locks with numbers is not in their way, nor they in its", arguments: [true, false])
+    @Test("A lock is not blocked by nested locks whose names end in ten digits", arguments: [true, false])
     func numberedLocks(isTry: Bool) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -146,7 +146,7 @@ struct LiveNodeNameTests {
         }
     }
 
-    @Test("A node in the way of a first-come lock that nobody will remove is an error, which names it")
+    @Test("A first-come lock throws nodeExists with the path if a persistent node occupies its lock node")
     func noLock() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -11,7 +11,7 @@ import Testing
 struct OnceTests {
     private struct Failure: Error {}
 
-    @Test("Of many one does the work, nobody returns before its end, and later ones ask once")
+    @Test("Only one of five concurrent callers runs the work, none returns earlier, and a later call takes one request")
     func many() async throws {
         try await Live.run { live in
             let (steps, finish) = (Heard<String>(), OneShot<Void>())
@@ -42,7 +42,9 @@ struct OnceTests {
 
     enum Mishap: CaseIterable { case fails, isCancelled, losesItsSession, losesItsNode }
 
-    @Test("After a body that has not done its work the next one tries, with a higher token", arguments: Mishap.allCases)
+    @Test(
+        "If the work fails, is cancelled or loses its hold, the next caller of Once runs it with a higher token",
+        arguments: Mishap.allCases)
     func next(_ mishap: Mishap) async throws {
         try await Live.run { live in
             let (first, second) = (try await live.connect(), try await live.connect())
@@ -68,7 +70,7 @@ struct OnceTests {
         }
     }
 
-    @Test("Who waits goes on when the work is recorded, although the runner keeps its turn")
+    @Test("A waiting caller of Once returns when the work is recorded, although the runner still holds its lock")
     func stalledRunner() async throws {
         try await Live.run { live in
             let (runner, other) = (Once(try await live.connect(), at: live.path), try await live.connect())
@@ -80,7 +82,7 @@ struct OnceTests {
         }
     }
 
-    @Test("The parent of another recipe is not taken for the record")
+    @Test("Once throws dataInconsistency if another recipe's parent node is at the path of its completion record")
     func otherUse() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -92,7 +94,7 @@ struct OnceTests {
         }
     }
 
-    @Test("A record whose answer is lost counts")
+    @Test("Once records its work as done even if the reply to that write is lost")
     func lostAnswer() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()

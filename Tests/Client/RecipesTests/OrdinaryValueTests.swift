@@ -42,7 +42,7 @@ struct OrdinaryValueTests {
         #expect(try snapshot.value(of: "key") == value)
     }
 
-    @Test("Any Codable is an item and a configuration, in a form that depends on its type alone")
+    @Test("Codable values are stored in queues and configurations in an encoding that depends only on their type")
     func forms() async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path)
@@ -67,7 +67,7 @@ struct OrdinaryValueTests {
         func abort(_ change: ProposedChange<Coded<Plain>>) {}
     }
 
-    @Test("Any Codable is a change")
+    @Test("An agreement commits a change of a plain Codable type")
     func change() async throws {
         try await Live.run { live in
             let (orders, stock) = (Agreement<Coded<Plain>>(try await live.connect(), at: live.path), Stock())
@@ -78,7 +78,7 @@ struct OrdinaryValueTests {
         }
     }
 
-    @Test("Times are dates too, also those at the ends of what a date can be")
+    @Test("Delay queues and timetables accept Date values, and a queue clamps infinite and NaN dates")
     func dates() async throws {
         try await Live.run { live in
             let queue = DelayQueue<Coded<Int>>(try await live.connect(), at: live.path + "/queue")

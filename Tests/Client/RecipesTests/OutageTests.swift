@@ -41,7 +41,7 @@ struct OutageTests {
         ("group", { _ = try await Group($0, at: $1).join(as: "me", timeout: .zero) }),
     ]
 
-    @Test("A try fails at once and says why")
+    @Test("Without a server, every non-blocking attempt fails at once with connectionLoss")
     func tries() async throws {
         try await Live.run { live in
             try await Self.cutOff(live) { _ in
@@ -74,7 +74,7 @@ struct OutageTests {
         ("barrier", { _ = try await CountBarrier($0, at: $1, count: 1).pass(timeout: $2) }),
     ]
 
-    @Test("A deadline ends every wait")
+    @Test("Without a server, every waiting call throws deadlineExceeded at its timeout")
     func deadlines() async throws {
         try await Live.run { live in
             try await Self.cutOff(live) { _ in
@@ -91,7 +91,7 @@ struct OutageTests {
         }
     }
 
-    @Test("Cancellation ends a put and a take that wait for a server")
+    @Test("Without a server, cancellation ends a queue's put, take and receive")
     func cancellation() async throws {
         try await Live.run { live in
             try await Self.cutOff(live) { _ in
@@ -109,7 +109,7 @@ struct OutageTests {
         }
     }
 
-    @Test("Whoever gives something up need not wait for the servers")
+    @Test("Without a server, releasing a lock, delivery, membership or registration returns at once")
     func releases() async throws {
         try await Live.run { live in
             let held = Shared<[@Sendable () async throws -> Void]>([])
@@ -133,7 +133,7 @@ struct OutageTests {
         }
     }
 
-    @Test("What has to come back begins anew with a new session, until it ends by itself")
+    @Test("withSessions reruns its body on a new session after an expiry, until the body returns or throws")
     func sessions() async throws {
         try await Live.run { live in
             let seen = Shared<Set<SessionID>>([])
@@ -153,7 +153,7 @@ struct OutageTests {
         }
     }
 
-    @Test("What a take has got whose caller has gone is back in the queue, once")
+    @Test("Undoing an abandoned take returns the item to the queue exactly once, even if the undo is repeated")
     func givenBack() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -22,7 +22,7 @@ struct PathMutexTests {
         func end() { state.withLock { $0.working -= 1 } }
     }
 
-    @Test("At one path of one owner one works at a time, and a failure passes the turn on")
+    @Test("A path mutex runs one task at a time per path and owner, and is released when a task throws")
     func oneAtATime() async {
         let (turns, owner) = (PathMutex(), Owner())
         await withTaskGroup(of: Void.self) { group in
@@ -40,7 +40,7 @@ struct PathMutexTests {
         #expect(owner.most == 1)
     }
 
-    @Test("Other paths and other owners do not wait")
+    @Test("A path mutex does not block other paths or other owners")
     func apart() async throws {
         let (turns, owner) = (PathMutex(), Owner())
         try await turns.run(at: "/a", of: owner) { () async throws(ZooKeeperError) in

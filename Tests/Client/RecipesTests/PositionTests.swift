@@ -23,7 +23,9 @@ struct PositionTests {
         }
     }
 
-    @Test("A waiter hears its place, also when somebody leaves who is not directly before it", arguments: Kind.allCases)
+    @Test(
+        "A waiter is told its position, even when a contender other than its predecessor leaves",
+        arguments: Kind.allCases)
     func told(_ kind: Kind) async throws {
         try await Live.run { live in
             let holder = try await kind.acquire(try await live.connect(), live.path, Heard())

@@ -30,7 +30,7 @@ struct QueuePaddingTests {
 
     private static func text(_ count: Int) -> String { String(repeating: "n", count: count) }
 
-    @Test("Claiming an item, burying it and putting it back take no longer requests than putting it did")
+    @Test("Claiming, dead-lettering or returning a large item never needs a longer request than its put did")
     func items() throws {
         var random = SeededRandom(seed: 10)
         for round in 0..<400 {
@@ -73,13 +73,13 @@ struct QueuePaddingTests {
         }
     }
 
-    @Test("Small items are put as they are")
+    @Test("The put of a small item is not padded")
     func smallItems() {
         let create = WriteOperation.create("/q/qn-", [UInt8](repeating: 1, count: RecipeLimits.largeItem.value - 1))
         #expect(QueuePadding.padding(for: [create], rootBytes: 0) == 0)
     }
 
-    @Test("A value that was published with its history can be published again, whatever has to go from the history")
+    @Test("Republishing a large value and pruning its history needs no longer a request than its first publish")
     func values() {
         for size in [RecipeLimits.largeItem.value, 500_000] {
             let bytes = [UInt8](repeating: 1, count: size)
@@ -91,7 +91,7 @@ struct QueuePaddingTests {
         }
     }
 
-    @Test("What a consumer says of itself is cut between characters")
+    @Test("A consumer's long identity is truncated at a character boundary in its claim")
     func identities() {
         let long = String(repeating: "é", count: 200)
         let claim = QueueClaim.identity(in: QueueClaim.data(Self.id, identity: "a" + long))

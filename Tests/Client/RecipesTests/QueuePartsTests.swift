@@ -8,7 +8,7 @@ import Testing
 /// Names, envelopes and the window: the parts of queues that need no ensemble.
 @Suite("Parts of queues")
 struct QueuePartsTests {
-    @Test("Names are made and read in all layouts, and order items across them")
+    @Test("Item names of every queue layout are parsed back into their sequence number and priority or due time")
     func names() throws {
         let places: [ItemPlace] = [
             .atTheEnd, .priority(0), .priority(7), .priority(999), .priority(-1), .priority(.min), .priority(.max),
@@ -40,7 +40,7 @@ struct QueuePartsTests {
     }
 
     @Test(
-        "What is not an item's name is none",
+        "A malformed name is not parsed as a queue item",
         arguments: [
             "", "qn-", "qn-000000001", "qn-00000000001", "qn--000000001", "lock-0000000001", "queue-",
             "entry-0000000001",
@@ -52,7 +52,7 @@ struct QueuePartsTests {
         #expect(QueueItemName(text, ordering: .arrival) == nil)
     }
 
-    @Test("Envelopes: sealed and opened, cut at every length, with a byte more, every byte changed")
+    @Test("Curator envelopes survive a round trip, and are rejected if truncated, extended or damaged in their framing")
     func envelopes() {
         for items in [[], [[]], [[1, 2, 3]], [[], [2], Array(repeating: 1, count: 300)]] as [[[UInt8]]] {
             let bytes = CuratorEnvelope.seal(items)
@@ -88,7 +88,7 @@ struct QueuePartsTests {
         search.learn(names.map { _ in NodeData(data: Array(repeating: 0, count: bytes), stat: .fresh) }, at: names)
     }
 
-    @Test("The window hands out each item once, in order, and reads on with the names it knows")
+    @Test("A queue window hands out each item once and in order, and continues from the names that it knows")
     func window() throws {
         var random = SeededRandom(seed: 1)
         var window = QueueWindow(ordering: .arrival)
@@ -111,7 +111,7 @@ struct QueuePartsTests {
         #expect(again.names.isEmpty && again.excluded.count == 3)
     }
 
-    @Test("A long queue is listed a few dozen times until all of it is taken, whatever its length")
+    @Test("Draining a queue takes at most 3 listings for 1,000 items and 50 listings for 65,000")
     func longQueue() throws {
         var random = SeededRandom(seed: 3)
         var listings: [Int] = []
@@ -138,7 +138,7 @@ struct QueuePartsTests {
         #expect(listings[0] <= 3 && listings[1] <= 50)
     }
 
-    @Test("A search chooses among the first in rank and what is due, and leaves out what is claimed, excluded or gone")
+    @Test("A queue search picks the most urgent items that are due, and skips claimed, excluded and deleted items")
     func searching() throws {
         func chosen(_ names: [String], _ ordering: QueueOrdering, offset: Int = 0, now: Int64 = 0) -> [String] {
             var search = QueueSearch(size: 2, offset: offset, excluded: ["qn-0000000009"], ordering: ordering)
@@ -161,7 +161,7 @@ struct QueuePartsTests {
         #expect(search.names.isEmpty)
     }
 
-    @Test("Lost races spread the reads, wins bring them back to the head; both within limits")
+    @Test("A queue window spreads its reads after lost races and narrows them after wins, within its limits")
     func spreading() throws {
         var random = SeededRandom(seed: 2)
         var window = QueueWindow(ordering: .arrival)

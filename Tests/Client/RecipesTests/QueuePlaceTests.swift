@@ -31,7 +31,7 @@ struct QueuePlaceTests {
             QueuePlace(of: own, isShared: isShared, among: others + [own.text], ownHolds: ownHolds))
     }
 
-    @Test("An exclusive one waits for the one directly before it, whatever that is")
+    @Test("An exclusive contender waits for its immediate predecessor, whether that is a reader or a writer")
     func exclusive() throws {
         let before = [Names.other(1), Names.other(4, "__READ__"), Names.other(3), Names.other(6), "config"]
         let place = try Self.place("lock-", among: before)
@@ -40,7 +40,7 @@ struct QueuePlaceTests {
         #expect(try Self.place("lock-", among: [Names.other(6)]).predecessor == nil)
     }
 
-    @Test("A reader waits for the last writer before it, not for readers; unknown prefixes count as writers")
+    @Test("A reader waits for the last writer before it, and a contender with an unknown prefix counts as a writer")
     func shared() throws {
         let readers = [Names.other(3, "__READ__"), Names.other(4, "__READ__")]
         #expect(try Self.place("__READ__", among: readers, isShared: true).predecessor == nil)
@@ -49,14 +49,14 @@ struct QueuePlaceTests {
         #expect(place.ahead == 2)
     }
 
-    @Test("Whoever is behind something that its task holds is told, directly and through others")
+    @Test("A contender detects that its own task holds a node anywhere ahead of it")
     func ownHolds() throws {
         let held: Set<NodeName> = [NodeName(Names.other(1))]
         #expect(try Self.place("lock-", among: [Names.other(1), Names.other(3)], ownHolds: held).isBehindOwnHold)
         #expect(try !Self.place("lock-", among: [Names.other(3), Names.other(6)], ownHolds: held).isBehindOwnHold)
     }
 
-    @Test("Who is not in the list has no place")
+    @Test("A contender whose node is missing from the listing has no position")
     func gone() throws {
         let own = try #require(ContenderName(Names.name(5)))
         #expect(QueuePlace(of: own, isShared: false, among: [Names.other(1)]) == nil)

@@ -8,7 +8,9 @@ import Testing
         RecipeKind(child: Array((prefix + "0000000007").utf8)[...], of: [], isEphemeral: isEphemeral) { [] }
     }
 
-    @Test("Every name that a queue gives an item is recognised", arguments: QueueLayout.allCases)
+    @Test(
+        "The item names of every queue layout are recognised as a queue's, but only on persistent nodes",
+        arguments: QueueLayout.allCases)
     func items(layout: QueueLayout) {
         for prefix in [ItemPlace.atTheEnd, .priority(3), .due(milliseconds: 9)].compactMap(layout.prefix) {
             #expect(kind(prefix, isEphemeral: false) == .queue && kind(prefix, isEphemeral: true) == nil)
@@ -16,14 +18,14 @@ import Testing
     }
 
     @Test(
-        "Every contender is recognised, but no persistent node of its name",
+        "Contender names are recognised as a lock's or an election's, but only on ephemeral nodes",
         arguments: [ContenderKind.lock, .read, .write, .latch])
     func contenders(contender: ContenderKind) {
         #expect(kind("_c_1-" + contender.mark, isEphemeral: true) == (contender == .latch ? .election : .lock))
         #expect(kind("_c_1-" + contender.mark, isEphemeral: false) == nil)
     }
 
-    @Test("The first item of an envelope is found wherever the data is cut")
+    @Test("The first item of a Curator envelope is located in data that is truncated at any length")
     func cutEnvelope() {
         let whole = CuratorEnvelope.seal([[5, 6, 7], [8]])
         for length in 0...whole.count {
@@ -32,7 +34,7 @@ import Testing
         }
     }
 
-    @Test("A record is read with its escapes, and not at all if it is cut or nested without end")
+    @Test("A progress record is parsed with its JSON escapes, and rejected if it is truncated or nested too deeply")
     func records() {
         let whole = Array(#"{"done": 5, "x": [1.5, null, {}], "text": " é\/\"\n\ud83d\ude00 "}"#.utf8)
         #expect(RecipeRecords.Progress(whole)?.text == " é/\"\n😀 ")
@@ -40,7 +42,7 @@ import Testing
         #expect(RecipeRecords.Progress([UInt8](repeating: UInt8(ascii: "["), count: 65_536)) == nil)
     }
 
-    @Test("A lock delay shows only when the marker's holder has gone")
+    @Test("A lock delay is detected only when the marker's holder is gone")
     func lockDelay() {
         let id = AttemptID(high: 1, low: 2)
         let names = [HoldMarker(of: id, delay: .seconds(1)).text, "_c_\(id.text)-lock-0000000000"]
@@ -48,7 +50,7 @@ import Testing
         #expect(!ContenderMarks.hasLockDelay(among: names) && ContenderMarks.hasLockDelay(among: [names[0]]))
     }
 
-    @Test("A node is a recipe's only if all its children are")
+    @Test("A node matches a recipe's layout only if it has children and all of them belong to that layout")
     func children() {
         #expect(
             [["done"], ["runners", "done"], [], ["done", "other"]].map(OnceChild.covers) == [true, true, false, false])

@@ -8,7 +8,7 @@ import Testing
 struct RecipeLimitsTests {
     private static let limits = RecipeLimits.all.flatMap(\.limits)
 
-    @Test("Every limit has a name of its own, a reason, and says what happens beyond it")
+    @Test("Every recipe limit has a unique name, a positive value, a reason and a description of what happens beyond")
     func table() {
         #expect(Set(Self.limits.map(\.name)).count == Self.limits.count)
         for limit in Self.limits {
@@ -16,7 +16,7 @@ struct RecipeLimitsTests {
         }
     }
 
-    @Test("What programs see has the same values")
+    @Test("The public defaults and caps of caches, contender lists and histories match the table of limits")
     func defaults() {
         #expect(CacheLimits().nodes == RecipeLimits.cachedNodes.value)
         #expect(CacheLimits().bytes == RecipeLimits.cachedBytes.value)
@@ -24,7 +24,7 @@ struct RecipeLimitsTests {
         #expect(ConfigurationOptions<String>(historyLimit: .max).historyLimit == RecipeLimits.history.value)
     }
 
-    @Test("Items that fail wait four times as long each time, consumers twice as long; both have an end")
+    @Test("Retry pauses grow fourfold per delivery of an item and twofold per consumer failure, up to a maximum")
     func pauses() {
         let pauses = RetryPauses()
         #expect((1...5).map { pauses.pause(afterDelivery: $0) } == [1, 4, 16, 64, 256].map { .seconds($0) })
@@ -35,7 +35,7 @@ struct RecipeLimitsTests {
         #expect(RetryPauses.none.rest(afterFailures: .max) == .zero)
     }
 
-    @Test("As many nodes are read at once as fit into an answer, if they are like the last ones")
+    @Test("A read batch is sized so that nodes as large as the last ones fit into one reply")
     func batches() {
         var batch = ReadBatch(count: 16)
         batch.learn(100)

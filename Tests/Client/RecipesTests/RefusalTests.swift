@@ -105,7 +105,7 @@ struct RefusalTests {
     ]
 
     @Test(
-        "A request that is refused for good is not asked again and again, and the call ends or goes another way",
+        "When the server permanently refuses any one request of a recipe call, the call ends without a retry loop",
         arguments: subjects, [ZooKeeperError.Code.badArguments, .noAuth, .invalidACL, .quotaExceeded])
     func once(_ subject: Subject, _ code: ZooKeeperError.Code) async throws {
         try await Live.run { live in

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("What is safe to repeat", .live, .onServer)
 struct RepeatedReadTests {
-    @Test("A read and a heartbeat whose answers are lost are repeated, and a write is not")
+    @Test("A read and a heartbeat are retried after a lost reply, but a publish throws connectionLoss")
     func repeated() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -29,7 +29,7 @@ struct RepeatedReadTests {
         }
     }
 
-    @Test("A question that loses every connection ends with that error after connectTimeout")
+    @Test("A retried read that loses every connection throws connectionLoss after connectTimeout")
     func deadline() async throws {
         try await Live.run { live in
             let client = try await live.connect(options: .init(connectTimeout: .seconds(15)))

@@ -28,7 +28,7 @@ struct SemaphoreStateTests {
             .place(of: own, wanting: permits, ownHolds: Set(names: ownHolds))
     }
 
-    @Test("The first in the queue gets leases if enough are left for all that it wants; others wait for the one before")
+    @Test("The first semaphore waiter is granted only if all its permits are free; the others wait for a predecessor")
     func places() throws {
         let own = Names.name(5)
         #expect(try Self.place([own, Names.other(6)], [Self.leases[0]]) == .free(limitVersion: nil))
@@ -39,7 +39,7 @@ struct SemaphoreStateTests {
         #expect(try Self.place([Names.other(4)], []) == .gone)
     }
 
-    @Test("A task whose own leases are in its way is told, unless the limit may be raised")
+    @Test("A task that is blocked by its own leases is detected as deadlocked, unless the limit is shared and can rise")
     func ownLeases() throws {
         let queue = [Names.name(5)]
         #expect(try Self.place(queue, Self.leases, ownHolds: Self.leases) == .blocked)
@@ -49,14 +49,14 @@ struct SemaphoreStateTests {
         #expect(try Self.place(queue, Self.leases, ownHolds: Self.leases, limit: shared, node: [0, 0, 0, 2]) == .full)
     }
 
-    @Test("A try needs an empty queue and room")
+    @Test("A semaphore's tryAcquire needs an empty queue and enough free permits")
     func tries() throws {
         #expect(try #require(try Self.picture(["config"], [Self.leases[0]])).isFree(for: 1))
         #expect(try !#require(try Self.picture([], [Self.leases[0]])).isFree(for: 2))
         #expect(try !#require(try Self.picture([Names.other(1)], [])).isFree(for: 1))
     }
 
-    @Test("A limit in a node counts with its version, may be missing, and has four bytes, big-endian")
+    @Test("A shared semaphore limit is read with its version, may be missing, and must be four big-endian bytes")
     func sharedLimit() throws {
         let shared = SemaphorePlan.Limit.shared("/limit", initially: 1)
         let queue = [Names.name(5)]

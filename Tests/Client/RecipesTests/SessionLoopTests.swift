@@ -10,7 +10,7 @@ import Testing
 struct SessionLoopTests {
     private struct Mishap: Error {}
 
-    @Test("Each run has its own session, which is closed before the backoff hears how the run failed")
+    @Test("A session loop gives each run a new session, and closes it before reporting the failure to the backoff")
     func ownSessions() async throws {
         var (clients, failures) = ([ZooKeeperClient](), [SessionLoop.Failure]())
         let runs = try await SessionLoop.own(servers: LiveServer.servers, .init()).run { client -> Int? in
@@ -34,7 +34,7 @@ struct SessionLoopTests {
         #expect(failures.map(\.isRepeated) == [false, true, false])
     }
 
-    @Test("A result of nil ends withSessions")
+    @Test("withSessions returns a nil result instead of running its body again")
     func optionalResult() async throws {
         var runs = 0
         let result: Int? = try await withSessions(connectedTo: LiveServer.servers) { _ -> Int? in
@@ -44,7 +44,7 @@ struct SessionLoopTests {
         #expect(result == nil)
     }
 
-    @Test("A singleton that has resumed a session restarts with a new one")
+    @Test("A singleton that began on a resumed session restarts on a new session")
     func resumed() async throws {
         try await Live.run { live in
             let earlier = try await live.connect()

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Fencing")
 struct FencingTests {
-    @Test("A guard admits growing tokens and repetitions and refuses what has been overtaken")
+    @Test("A fence guard admits equal and higher tokens, and refuses a token below the highest that it has seen")
     func fence() {
         var fence = FenceGuard()
         #expect(fence.highest == nil)
@@ -19,7 +19,7 @@ struct FencingTests {
         #expect(fence.highest == FencingToken(rawValue: 9))
     }
 
-    @Test("A stored guard goes on where it was, and tokens travel as decimal text")
+    @Test("A fence guard restored from a stored token refuses older tokens, and tokens are written in decimal")
     func storedFence() throws {
         var fence = FenceGuard(highest: FencingToken("4294967297"))
         #expect(throws: StaleToken.self) { try fence.admit(FencingToken(Zxid(epoch: 1, counter: 0))) }
@@ -38,13 +38,13 @@ struct RevisionTrackerTests {
             aversion: 0, ephemeralOwner: .none, dataLength: 0, numChildren: 0, pzxid: Zxid(rawValue: czxid))
     }
 
-    @Test("The first look skips nothing, whatever the version")
+    @Test("The first observed revision reports no skipped revisions, whatever its version")
     func first() {
         var tracker = RevisionTracker()
         #expect(tracker.observe(Self.stat(mzxid: 9, version: 12)) == .new(skipped: 0, recreated: false))
     }
 
-    @Test("Gaps are exact, the same revision is no news")
+    @Test("A revision tracker counts skipped versions exactly, and reports a repeated revision as unchanged")
     func gaps() {
         var tracker = RevisionTracker()
         _ = tracker.observe(Self.stat(mzxid: 2, version: 1))
@@ -53,14 +53,14 @@ struct RevisionTrackerTests {
         #expect(tracker.observe(Self.stat(mzxid: 8, version: 7)) == .new(skipped: 4, recreated: false))
     }
 
-    @Test("A node made anew counts from zero")
+    @Test("A revision tracker counts the skipped revisions of a recreated node from version zero")
     func recreated() {
         var tracker = RevisionTracker()
         _ = tracker.observe(Self.stat(mzxid: 2, version: 40))
         #expect(tracker.observe(Self.stat(czxid: 50, mzxid: 53, version: 3)) == .new(skipped: 3, recreated: true))
     }
 
-    @Test("The version wraps without harm")
+    @Test("A revision tracker counts skipped revisions correctly when the version wraps around")
     func wraps() {
         var tracker = RevisionTracker()
         _ = tracker.observe(Self.stat(mzxid: 2, version: .max))
@@ -70,14 +70,14 @@ struct RevisionTrackerTests {
 
 @Suite("Blocks of a counter")
 struct CounterBlockTests {
-    @Test("A block gives its numbers and no more")
+    @Test("An id block yields each of its numbers in order, and then nil")
     func draw() throws {
         var block = try #require(CounterBlock(from: 40, size: 3))
         #expect(block.counterAfter == 43)
         #expect([block.draw(), block.draw(), block.draw(), block.draw()] == [40, 41, 42, nil])
     }
 
-    @Test("A counter at its end gives the last block that fits and refuses the next")
+    @Test("The last id block that fits in 64 bits is granted; an overflowing, negative or empty block is refused")
     func limits() throws {
         var last = try #require(CounterBlock(from: .max - 1, size: 1))
         #expect(last.draw() == Int64.max - 1)
@@ -86,7 +86,7 @@ struct CounterBlockTests {
         #expect(CounterBlock(from: 0, size: 0) == nil)
     }
 
-    @Test("The counter's bytes are eight, big-endian; empty is zero; other lengths are refused")
+    @Test("An id counter is encoded as eight big-endian bytes; empty data is zero, and other lengths are refused")
     func codec() {
         #expect(CounterBlock.encode(0x0102_0304_0506_0708) == [1, 2, 3, 4, 5, 6, 7, 8])
         #expect(CounterBlock.decode([1, 2, 3, 4, 5, 6, 7, 8]) == 0x0102_0304_0506_0708)
@@ -98,7 +98,7 @@ struct CounterBlockTests {
 
 @Suite("Something that happens once", .live)
 struct SignalTests {
-    @Test("The first value wins and everybody gets it, before and after")
+    @Test("A OneShot keeps its first value, and gives it to waiters that come before or after it fires")
     func firstWins() async throws {
         let signal = OneShot<Int>()
         async let early = signal.wait()
@@ -108,7 +108,7 @@ struct SignalTests {
         #expect(try await signal.wait() == 1)
     }
 
-    @Test("A cancelled waiter stops waiting, before and after it began, and the others go on")
+    @Test("A cancelled waiter of a OneShot throws CancellationError, and the other waiters still get the value")
     func cancelled() async throws {
         let signal = OneShot<Int>()
         let waiting = Task { try await signal.wait() }
@@ -131,7 +131,7 @@ struct ConfigurationValueTests {
         var name: String
     }
 
-    @Test("Text, bytes and Codable types come back as they went")
+    @Test("Strings, bytes and Codable types survive a round trip as configuration values")
     func roundTrips() throws {
         #expect(try String(configurationBytes: "grüße".configurationBytes()) == "grüße")
         #expect(try [UInt8](configurationBytes: [0, 255]) == [0, 255])
@@ -140,7 +140,7 @@ struct ConfigurationValueTests {
         #expect(try Limits(configurationBytes: limits.configurationBytes()) == limits)
     }
 
-    @Test("What is no value throws")
+    @Test("Decoding a configuration value throws on invalid UTF-8 or a missing field")
     func invalid() {
         #expect(throws: InvalidConfiguration("not UTF-8")) { try String(configurationBytes: [0xFF]) }
         #expect(throws: (any Error).self) { try Limits(configurationBytes: Array("{}".utf8)) }

@@ -58,7 +58,7 @@ struct UnfencedTests {
         }
     }
 
-    @Test("Without a fence every paused holder overwrites what its successor wrote")
+    @Test("Without fencing, every paused lock holder overwrites what its successor wrote")
     func unfenced() async throws {
         try await Live.run { live in
             let resource = Shared(Resource())
@@ -67,7 +67,7 @@ struct UnfencedTests {
         }
     }
 
-    @Test("With a guard at the resource none does")
+    @Test("With a fence guard at the resource, every write of a paused former holder is refused")
     func fenced() async throws {
         try await Live.run { live in
             let resource = Shared(Resource(fence: FenceGuard()))
@@ -78,7 +78,7 @@ struct UnfencedTests {
         }
     }
 
-    @Test("Written into the ensemble: unguarded as unfenced, through the sequencer's checks as fenced")
+    @Test("A paused holder's plain write to the ensemble succeeds, but one with its sequencer's checks is refused")
     func guarded() async throws {
         try await Live.run { live in
             let store = try await live.connect()

@@ -47,7 +47,7 @@ struct ValidityTests {
         }
     }
 
-    @Test("The validity of a worker number is in the past once its hold has ended", arguments: Ending.allCases)
+    @Test("The validity of a worker slot is in the past once its hold has ended", arguments: Ending.allCases)
     func slots(_ ending: Ending) async throws {
         try await Live.run { live in
             let slot = try await WorkerSlots(live.connect(), at: live.path, count: 1).acquire()
@@ -55,7 +55,7 @@ struct ValidityTests {
         }
     }
 
-    @Test("The validity of a share is in the past once its hold has ended", arguments: Ending.allCases)
+    @Test("The validity of a partitioner's share is in the past once its hold has ended", arguments: Ending.allCases)
     func shares(_ ending: Ending) async throws {
         try await Live.run { live in
             let partitioner = Partitioner(

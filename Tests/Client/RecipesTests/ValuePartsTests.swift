@@ -8,7 +8,7 @@ import Testing
 /// What counters and configurations decide without a server.
 @Suite("Parts of counters and configurations")
 struct ValuePartsTests {
-    @Test("A counter is read in both forms, and written in its own if it fits")
+    @Test("A counter survives a round trip in four and in eight bytes, and rejects values and lengths that do not fit")
     func forms() {
         for number in [Int64(0), -1, 77, Int64(Int32.min), Int64(Int32.max)] {
             for form in [CounterForm.four, .eight] {
@@ -21,7 +21,7 @@ struct ValuePartsTests {
         #expect(CounterForm.decode([1, 2, 3]) == nil)
     }
 
-    @Test("Whoever is overtaken tries again at once, then after waits that grow to a limit")
+    @Test("A counter retries its first conflict at once, and later ones after random pauses that grow to a limit")
     func pauses() throws {
         #expect(CounterNode.pause(afterConflicts: 1, random: 7) == nil)
         for (count, longest) in [(2, 500), (3, 1_000), (8, 32_000), (9, 50_000), (1_000, 50_000)] {
@@ -31,7 +31,7 @@ struct ValuePartsTests {
         }
     }
 
-    @Test("Names of versions sort as versions do, also beyond the largest signed one")
+    @Test("Version node names sort in version order, even after the version wraps past Int32.max")
     func versionNames() {
         let versions: [Int32] = [0, 1, 9, 10, .max, .min, -1]
         let names = versions.map { VersionName($0).text }
@@ -45,7 +45,7 @@ struct ValuePartsTests {
         return RevisionWrite([7], at: "/v", over: version, names: names, limit: limit).operations
     }
 
-    @Test("A revision takes along entries beyond the limit, the oldest first, and one of its version made by hand")
+    @Test("A publish deletes the oldest history entries beyond the limit, and replaces a stray entry of its version")
     func history() {
         func entry(_ version: Int32) -> String { "/v/history/" + VersionName(version).text }
         #expect(

@@ -39,7 +39,7 @@ struct LiveAgreementTests {
     private static let long = Duration.seconds(600)
     private static let all = ["can", "prepare", "commit x"]
 
-    @Test("All commit, also one whose commit fails at first; the same proposal gives the same answer and does nothing")
+    @Test("All participants commit although one commit fails at first, and a repeated proposal runs no step again")
     func commit() async throws {
         try await Live.run { live in
             let once = OneShot<Void>()
@@ -59,7 +59,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A step that is stuck is named to later changes, and an operator can free its participant")
+    @Test("A change aborts and names a participant that is stuck in an earlier commit, until an operator frees it")
     func stuck() async throws {
         try await Live.run { live in
             let party = Party { if $0 == "commit bad" { throw InvalidQueueItem("never") } }
@@ -78,7 +78,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A change that is forgotten while it waits for its turn is not carried out")
+    @Test("A participant skips a queued change from which an operator has removed it")
     func forgottenWhileWaiting() async throws {
         try await Live.run { live in
             let side = Agreement<String>(try await live.connect(), at: live.path)
@@ -94,7 +94,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A change to a mistyped name is forgotten, and its id is free; one that is open is not")
+    @Test("Forgetting an absent participant aborts its open change, and only then can the change's id be reused")
     func forget() async throws {
         try await Live.run { live in
             let side = Agreement<String>(try await live.connect(), at: live.path)
@@ -112,7 +112,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A step ends at its time limit; an abort that has nothing to undo keeps nobody waiting")
+    @Test("A step that exceeds its time limit aborts the change, which completes although the abort step would fail")
     func timeLimit() async throws {
         try await Live.run { live in
             let hung = OneShot<Void>()
@@ -131,7 +131,9 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("One refuses: the others' step is cancelled and all abort", arguments: ["can", "prepare"])
+    @Test(
+        "When one participant refuses a change, the other's running step is cancelled and both abort",
+        arguments: ["can", "prepare"])
     func refusal(_ step: String) async throws {
         try await Live.run { live in
             let began = OneShot<Void>()
@@ -151,7 +153,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("Who was away is named, and learns the outcome when it comes; a vote after the decision is refused")
+    @Test("An absent participant is named in the abort and aborts when it returns; a late vote is not recorded")
     func absence() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -178,7 +180,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A participant dies at any step and comes back: both end the same way, and nobody waits for the timeout")
+    @Test("A participant that crashes at any step and restarts reaches the same outcome as the other participant")
     func deaths() async throws {
         try await Live.run { live in
             let steady = try await live.connect()
@@ -205,7 +207,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("Many changes at once pass participants that take one at a time, within the stated cost")
+    @Test("Twenty concurrent changes commit on three participants of concurrency 1, with 12 to 16 transactions each")
     func many() async throws {
         try await Live.run { live in
             let (client, names, writes) = (try await live.connect(), ["a", "b", "c"], Shared(0))
@@ -232,8 +234,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test(
-        "What a participant cannot read is refused; a change whose node is gone is not guessed at, and stops no other")
+    @Test("A participant refuses a change that it cannot decode, and an orphaned inbox entry does not block it")
     func damage() async throws {
         try await Live.run { live in
             let (client, party) = (try await live.connect(), Party())
@@ -247,7 +248,7 @@ struct LiveAgreementTests {
         }
     }
 
-    @Test("A hundred take part; more, none, and names that no node can have are refused")
+    @Test("A proposal may have 100 participants; more, none, an invalid name or an invalid id is refused")
     func limits() async throws {
         try await Live.run { live in
             let side = Agreement<String>(try await live.connect(), at: live.path)

@@ -11,7 +11,7 @@ import Testing
 @Suite("What an earlier session or ensemble has left is not believed", .onServer, .live)
 struct EarlierStateTests {
     @Test(
-        "Followers take the values of an ensemble that was set up anew, with lower zxids or the same",
+        "Configuration subscribers and caches adopt the values of a rebuilt ensemble whose zxids are not higher",
         arguments: [1, 20])
     func setUpAnew(revisions: Int) async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
@@ -53,7 +53,7 @@ struct EarlierStateTests {
         await new.stop()
     }
 
-    @Test("A subscriber follows and acknowledges over lost sessions, also one that is lost while it applies")
+    @Test("A subscriber acknowledges revisions across lost sessions, even if one expires while it applies a revision")
     func follow() async throws {
         try await Live.run { live in
             let ensemble = try EnsembleClient(connectingTo: LiveServer.servers)

@@ -82,7 +82,9 @@ struct GracefulShutdownTests {
         return entries.values.count
     }
 
-    @Test("The present body comes to its end, no other begins, and the call returns", arguments: Call.allCases)
+    @Test(
+        "At a graceful shutdown the running body finishes, no other starts, and the call returns",
+        arguments: Call.allCases)
     func finishes(_ call: Call) async throws {
         try await Live.run { live in
             let ended = OneShot<Void>()
@@ -91,14 +93,18 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("The error of a last term or share is thrown", arguments: [Call.election, .singleton, .partitioner])
+    @Test(
+        "An error that the body throws during a graceful shutdown is thrown to the caller",
+        arguments: [Call.election, .singleton, .partitioner])
     func lastError(_ call: Call) async throws {
         try await Live.run { live in
             await #expect(throws: Failure.self) { try await end(call, live) { throw Failure() } }
         }
     }
 
-    @Test("A body that hears of the shutdown before the call does has not failed", arguments: Call.allCases)
+    @Test(
+        "A body that throws CancellationError just before the shutdown signal arrives does not fail the call",
+        arguments: Call.allCases)
     func bodyIsFirst(_ call: Call) async throws {
         try await Live.run { live in
             let (client, stopped) = (try await live.connect(), OneShot<Void>())
@@ -112,7 +118,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("A term that is lost on the way out is no error")
+    @Test("Losing the leadership term during a graceful shutdown is not an error")
     func lostTerm() async throws {
         try await Live.run { live in
             let (client, begun) = (try await live.connect(), OneShot<Void>())
@@ -125,7 +131,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("An acknowledgement that is refused on the way out is thrown")
+    @Test("A subscriber throws noAuth if its acknowledgement is refused during a graceful shutdown")
     func refusedAcknowledgement() async throws {
         try await Live.run { live in
             let (client, begun) = (try await live.connect(), OneShot<Void>())
@@ -139,7 +145,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("A delivery is taken back after a lost answer, and given back if the consumer may not create")
+    @Test("putBack resets the delivery count despite a lost reply, and only frees the item without create permission")
     func puttingBack() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -159,7 +165,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("A consumer's last item leaves the queue although its connection is lost, before the client is closed")
+    @Test("The item that a consumer finishes during shutdown leaves the queue even if the connection drops")
     func lastItem() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -177,7 +183,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("A follower does not wait for servers that are away, to acknowledge its last revision")
+    @Test("A subscriber's graceful shutdown does not wait for unreachable servers to acknowledge its last revision")
     func followerInAnOutage() async throws {
         try await Live.run { live in
             let (relay, begun) = (try LostConnectionTests.relay(), OneShot<Void>())
@@ -193,7 +199,7 @@ struct GracefulShutdownTests {
         }
     }
 
-    @Test("A call that only waits ends at once and leaves its queue")
+    @Test("A graceful shutdown ends a waiting candidate or an idle consumer, and the candidate leaves the election")
     func waiting() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -214,7 +220,7 @@ struct GracefulShutdownTests {
     enum Stop: CaseIterable { case cancellation, closing, shutdownThatCancelsTheBody }
 
     @Test(
-        "An orderly stop is no delivery: the item keeps its name, its list and its earlier failures",
+        "Stopping a consumer does not count as a delivery: the item keeps its name, ACL and earlier delivery count",
         arguments: Stop.allCases)
     func orderlyStops(_ stop: Stop) async throws {
         try await Live.run { live in
@@ -260,7 +266,7 @@ struct GracefulShutdownTests {
         return count
     }
 
-    @Test("A delivery counts if the item's list is masked, or one past the limit of earlier deliveries")
+    @Test("A delivery cannot be uncounted if the item's ACL is masked or it has too many earlier deliveries")
     func counted() throws {
         let name = try #require(QueueItemName("qn-0000000001", ordering: .arrival))
         func count(after earlier: Int, _ acl: [ACL] = .open) -> Int? {

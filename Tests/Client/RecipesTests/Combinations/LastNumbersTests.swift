@@ -8,7 +8,7 @@ import Testing
 @Suite("Ids at the end of a node's sequence numbers", .live)
 struct LastNumbersTests {
     @Test(
-        "They end with an error, and none comes twice",
+        "Ids fail with sequenceExhausted after the last sequence number, and no id is repeated",
         arguments: [ContenderName.lastSequence - 3, Int32.max - 2, Int32.max],
         [false, true])
     func exhaustion(next: Int32, kept: Bool) async throws {

@@ -30,7 +30,9 @@ struct LastingStateTests {
         }
     }
 
-    @Test("State that is first written above a lock outlasts the lock", arguments: Keeper.allCases)
+    @Test(
+        "State that is first written to a lock's parent survives the removal of empty containers",
+        arguments: Keeper.allCases)
     func aboveALock(keeper: Keeper) async throws {
         try await SweepingServer.run { server in
             let written = try await DistributedLock(server.other, at: "/state/lock").withLock { _ in
@@ -44,7 +46,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("So does a value whose node has given way to a container since the last write")
+    @Test("A value whose node was replaced by a container survives container cleanup after the next publication")
     func inAnotherNode() async throws {
         try await SweepingServer.run { server in
             let configuration = SharedConfiguration<String>(server.client, at: "/state")
@@ -58,7 +60,9 @@ struct LastingStateTests {
         }
     }
 
-    @Test("So does state at the root of a chroot", arguments: Keeper.allCases)
+    @Test(
+        "State that is written at the root of a chroot survives the removal of empty containers",
+        arguments: Keeper.allCases)
     func atAChroot(keeper: Keeper) async throws {
         try await SweepingServer.run { server in
             try await DistributedLock(server.other, at: "/state/lock").withLock { _ in
@@ -71,7 +75,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("A semaphore keeps its limit in the node above its own queue")
+    @Test("A semaphore's limit that is stored at the semaphore's own path survives the removal of empty containers")
     func limitAboveItsQueue() async throws {
         try await SweepingServer.run { server in
             try await DistributedSemaphore(server.client, at: "/state", limitAt: "/state", initially: 3).withLease {
@@ -84,7 +88,7 @@ struct LastingStateTests {
     }
 
     @Test(
-        "So does state in a container whose first child is still on its way",
+        "State that is written to a container before its first child survives the removal of empty containers",
         arguments: Keeper.allCases.filter { $0 != .seed && $0 != .update })
     func inAnUnusedContainer(keeper: Keeper) async throws {
         try await SweepingServer.run { server in
@@ -97,7 +101,7 @@ struct LastingStateTests {
     }
 
     @Test(
-        "A session that has known the path notices that a container stands in its place",
+        "State survives container cleanup even if the session had written the path before it became a container",
         arguments: [Keeper.configuration, .counter, .ids, .limit])
     func madeAnew(keeper: Keeper) async throws {
         try await SweepingServer.run { server in
@@ -112,7 +116,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("A value that an earlier release has written into a container is kept by the next write")
+    @Test("A counter that an earlier release stored in a container survives container cleanup after the next write")
     func earlierRelease() async throws {
         try await SweepingServer.run { server in
             let counter = SharedCounter(server.client, at: "/state")
@@ -125,7 +129,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("Nodes that have never had a child get no pin, and locks on many keys leave nothing behind")
+    @Test("Nodes that never had a child get no pin child, and locks on many keys leave no nodes behind")
     func nothingLeft() async throws {
         try await SweepingServer.run { server in
             for client in [server.client, server.other, server.client] {
@@ -143,7 +147,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("Caches do not show the pin, and a lock at the pinned path works")
+    @Test("Caches hide the pin child, and a lock at a pinned path can still be acquired")
     func pinIsInvisible() async throws {
         try await SweepingServer.run { server in
             try await DistributedLock(server.other, at: "/state").withLock { _ in
@@ -162,7 +166,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("The versions of a first-come lock above another lock do not begin anew")
+    @Test("The node of a first-come lock above another lock survives container cleanup and keeps its version")
     func firstComeAboveALock() async throws {
         try await SweepingServer.run { server in
             try await DistributedLock(server.other, at: "/state/inner").withLock { _ in
@@ -173,7 +177,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("Nor do those of a first-come lock in a container that has had no child")
+    @Test("The node of a first-come lock in an unused container survives container cleanup and keeps its version")
     func firstComeInAnUnusedContainer() async throws {
         try await SweepingServer.run { server in
             try await server.other.create("/state", [], mode: .container)
@@ -183,7 +187,7 @@ struct LastingStateTests {
         }
     }
 
-    @Test("A gate is not closed by a container, and is not opened by deleting a counter")
+    @Test("A gate refuses a path that holds a lock's container or a counter, and leaves the counter intact")
     func gate() async throws {
         try await SweepingServer.run { server in
             let gate = Gate(server.client, at: "/state")
@@ -200,7 +204,7 @@ struct LastingStateTests {
     }
 
     @Test(
-        "An empty node that an operator has made takes values from who may only read and write it",
+        "A client with only read and write permission can store state in an empty node that an operator created",
         arguments: [Keeper.configuration, .counter, .blocks, .limit])
     func withoutPermissionToCreate(keeper: Keeper) async throws {
         try await SweepingServer.run { server in

@@ -12,7 +12,9 @@ struct OnePathTests {
         await #expect(throws: ZooKeeperError.self) { try await call() }
     }
 
-    @Test("Ids with and without blocks refuse each other, and name both forms", arguments: [false, true])
+    @Test(
+        "Ids from blocks and ids from sequential nodes refuse to share a path, with an error that names both",
+        arguments: [false, true])
     func idForms(blocksFirst: Bool) async throws {
         try await Live.run { live in
             let nodes = SequentialIDs(try await live.connect(), at: live.path)
@@ -26,7 +28,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("Blocks go on above the ids that an earlier release has drawn from nodes")
+    @Test("Block ids continue above the ids that an earlier release drew from sequential nodes")
     func aboveEarlierIDs() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -39,7 +41,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("Ids in blocks do not count in a text of eight letters, and end when their client is closed")
+    @Test("Block ids throw dataInconsistency for a node with eight bytes of text, until their client is closed")
     func blocksRefuse() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -52,7 +54,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("Ids and a configuration share a path, and the node of an id is in no lock's way")
+    @Test("Ids and a configuration can share a path, and a leftover id node does not block a lock there")
     func idsBesideOthers() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -74,7 +76,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A fair lock and a first-come lock are not both granted, whichever came first")
+    @Test("A fair lock and a first-come lock at one path refuse each other with an error, whichever is held first")
     func orders() async throws {
         try await Live.run { live in
             let (one, other) = (try await live.connect(), try await live.connect())
@@ -103,7 +105,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A first-come lock overwrites no value, also one that was published while it held")
+    @Test("A first-come lock does not overwrite a value at its path, even one published while it was held")
     func firstComeAtAValue() async throws {
         try await Live.run { live in
             let value = SharedConfiguration<String>(try await live.connect(), at: live.path)
@@ -116,7 +118,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A recipe below a latch does not count it down")
+    @Test("A lock below a latch's path does not count the latch down")
     func belowALatch() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -131,7 +133,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A latch at another recipe's node is refused and leaves nothing there; so is a name with a slash")
+    @Test("A latch refuses a path that holds a configuration and a name with a slash, and leaves no node behind")
     func latchRefusals() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -144,7 +146,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A count-down with the wrong count is refused and taken back")
+    @Test("A count-down with the wrong latch count is refused, and its node is removed")
     func wrongLatchCount() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -156,7 +158,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A registration does not replace a value of its name")
+    @Test("An acknowledgement fails with nodeExists instead of replacing a configuration stored at its path")
     func registrationAtAValue() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -171,7 +173,7 @@ struct OnePathTests {
         }
     }
 
-    @Test("A bad path is named as the caller gave it")
+    @Test("The error for an invalid lock path contains the path as the caller gave it")
     func badPath() async throws {
         try await Live.run { live in
             let lock = DistributedLock(try await live.connect(), at: "k")

@@ -44,7 +44,9 @@ struct ScopeEndTests {
         await #expect(throws: ZooKeeperError.self) { try await call() }?.code
     }
 
-    @Test("A node that is removed in a short body is a loss, also if the caller is cancelled", arguments: Kind.allCases)
+    @Test(
+        "A scope throws holdLost if its node is deleted during the body, even if the caller is then cancelled",
+        arguments: Kind.allCases)
     func removed(kind: Kind) async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -68,7 +70,9 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("So it is if the caller is cancelled while the release is on its way", arguments: Kind.allCases)
+    @Test(
+        "A scope whose node was deleted throws holdLost even if the caller is cancelled during the release",
+        arguments: Kind.allCases)
     func cancelledInRelease(kind: Kind) async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -112,7 +116,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("The loss of a downgraded grant cancels the body, and the scope throws")
+    @Test("The loss of a downgraded grant cancels the body, and the scope throws holdLost")
     func lossAfterDowngrade() async throws {
         try await Live.run { live in
             let (lock, other) = (ReadWriteLock(try await live.connect(), at: live.path), try await live.connect())
@@ -128,7 +132,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("A downgrade whose answer is lost ends its scope as a loss, and leaves no node")
+    @Test("A downgrade whose reply is lost ends its scope with holdLost and leaves no node")
     func unknownDowngrade() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -148,7 +152,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("A grant of a lost session can be neither upgraded nor downgraded: it is lost")
+    @Test("Upgrading or downgrading a grant of an expired session throws holdLost")
     func changeAfterLoss() async throws {
         try await Live.run { live in
             let ensemble = try EnsembleClient(connectingTo: LiveServer.servers)
@@ -162,7 +166,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("An upgrade does not wait for a child that is another lock")
+    @Test("An upgrade does not wait for a persistent child whose name only looks like a sequence number")
     func upgradeBesideAStranger() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -172,7 +176,9 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("Closing cancels the body, and keeps its node until it has ended", arguments: Kind.allCases)
+    @Test(
+        "Closing the client cancels a scope's body and keeps the scope's node until the body has ended",
+        arguments: Kind.allCases)
     func closing(kind: Kind) async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -198,7 +204,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("A task that a body has started closes the client only after that body")
+    @Test("When a task started by a scope's body closes the client, the lock's node stays until the body has ended")
     func closingBeside() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -218,7 +224,7 @@ struct ScopeEndTests {
         }
     }
 
-    @Test("Bodies that close their own client do not wait for themselves, or for each other")
+    @Test("Scope bodies that close their own client do not deadlock on themselves or on each other")
     func closingInside() async throws {
         try await Live.run { live in
             let client = try await live.connect(options: .init(sessionTimeout: .seconds(40)))

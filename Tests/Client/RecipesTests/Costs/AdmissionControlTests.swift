@@ -66,7 +66,7 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 1_200) == ["b", "c"])
     }
 
-    @Test("The limit grows after an early success, and shrinks after a late one")
+    @Test("The admission limit grows after an early success, and shrinks after a late one")
     func limit() {
         var control = control(afterGiveUps: 8)
         #expect(offer(["a", "b", "c", "d"], to: &control, at: 200) == ["a"])
@@ -76,7 +76,7 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 290) == [])
     }
 
-    @Test("The limit stays as it is after a success that is neither early nor late")
+    @Test("The admission limit does not change after a success that is neither early nor late")
     func steadyLimit() {
         var control = control(afterGiveUps: 8)
         #expect(offer(["a", "b", "c", "d", "e"], to: &control, at: 200) == ["a"])
@@ -86,7 +86,7 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 238) == ["d"])
     }
 
-    @Test("The limit recovers on idle servers whose every answer takes a third of the timeout")
+    @Test("The admission limit recovers on idle servers whose every reply takes a third of the timeout")
     func slowServers() {
         var control = control(afterGiveUps: 8)
         var active = offer((0..<100).map { "\($0)" }, to: &control, at: 200).count
@@ -111,7 +111,7 @@ struct AdmissionControlTests {
         #expect(order == ["patient", "fresh", "newest", "late"])
     }
 
-    @Test("A call without a timeout goes first once it has outlived the calls that were cancelled")
+    @Test("A call without a timeout is admitted first once it has waited longer than the cancelled calls did")
     func noStarvation() {
         var control = control(afterGiveUps: 8, timeout: nil)
         #expect(offer(["active", "patient"], to: &control, at: 200, timeout: nil) == ["active"])

@@ -58,7 +58,7 @@ struct BacklogTests {
         }
     }
 
-    @Test("A cancelled call closes its gate at once, even if its task has not run again and then succeeds")
+    @Test("Cancelling an admitted call holds back the next call at once, even if the cancelled call later succeeds")
     func cancelledBeforeNoticing() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -106,7 +106,7 @@ struct BacklogTests {
         }
     }
 
-    @Test("A task that a body has started inherits no hold whose scope has ended")
+    @Test("A task started in a lock's body does not inherit the hold once that scope has ended")
     func followUp() async throws {
         try await Live.run { live in
             let client = try await live.connect()

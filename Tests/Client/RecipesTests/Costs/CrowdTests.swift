@@ -18,7 +18,9 @@ struct CrowdTests {
         return task
     }
 
-    @Test("Tasks hold one at a time, in the order of their tokens, and a grant reads at most 2 KiB", arguments: [1, 2])
+    @Test(
+        "500 tasks hold a lock one at a time in token order, and read at most 2 KiB per grant (4 with two sessions)",
+        arguments: [1, 2])
     func bytes(processes: Int) async throws {
         try await Live.run { live in
             var sessions: [(client: ZooKeeperClient, relay: Relay)] = []
@@ -49,7 +51,7 @@ struct CrowdTests {
     }
 
     @Test(
-        "A session that joins a long queue reads only its end, and waits for the last of it",
+        "A session that joins 300 waiters reads at most 2 KiB, and watches the last waiter",
         .enabled(if: ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil))
     func longQueue() async throws {
         try await Live.run { live in
@@ -75,7 +77,9 @@ struct CrowdTests {
         }
     }
 
-    @Test("Tasks whose creates all go unanswered look for their nodes together", arguments: [false, true])
+    @Test(
+        "300 tasks whose create replies are lost share listings to find their nodes, and leave none behind",
+        arguments: [false, true])
     func unanswered(giveUp: Bool) async throws {
         try await Live.run { live in
             let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
@@ -101,7 +105,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("Readers do not list for each of them")
+    @Test("300 read locks of one session read at most 2 KiB each, and keep a writer out")
     func readers() async throws {
         try await Live.run { live in
             let (client, relay) = try await live.connectCounted()
@@ -115,7 +119,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("Readers of two sessions that alternate behind a writer get in with a listing or two")
+    @Test("40 readers of two sessions that wait behind a writer are granted with at most four listings")
     func alternatingReaders() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -132,7 +136,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("Tasks that come at once to a new semaphore take no more leases than it has")
+    @Test("Tasks that race for a new semaphore never hold more leases than its limit")
     func newSemaphore() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
@@ -156,7 +160,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("The next task is granted without a request, and another library's contender keeps its place")
+    @Test("A lock passes to the session's next task without a request, but never past another library's contender")
     func order() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -177,7 +181,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("A waiter whose node was removed is not handed the lock, but queues again")
+    @Test("A waiting task whose node was deleted is not handed the lock, but queues again")
     func removed() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -195,7 +199,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("Behind a holder that has handed out its sequencer, the next task waits until that is invalid")
+    @Test("If the holder has handed out its sequencer, the session's next task waits until the release is confirmed")
     func sequencer() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -216,7 +220,7 @@ struct CrowdTests {
         }
     }
 
-    @Test("Tasks that give up leave no gap, no node and no seat")
+    @Test("Cancelled waiters leave no node or local state, and the task behind them is granted without a request")
     func givingUp() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())

@@ -83,7 +83,7 @@ struct LocalLineTests {
         }
     }
 
-    @Test("Nobody is free behind a node that excludes it, whatever is removed, made anew or lost with a connection")
+    @Test("A session never grants a lock behind a conflicting node, under random deletions and lost connections")
     func safety() {
         var shortcuts = 0
         for seed in UInt64(1)...400 {
@@ -97,7 +97,7 @@ struct LocalLineTests {
         #expect(shortcuts > 200)
     }
 
-    @Test("A receipt is owed by the first, unless the next node is known to be the session's own")
+    @Test("The first contender owes a release receipt unless the next node is known to belong to its own session")
     func receipts() {
         var model = Model()
         for isOwn in [true, true, false, true] { model.create(isOwn: isOwn, isShared: false) }

@@ -51,7 +51,7 @@ struct LongQueueTests {
         for _ in 0..<count / 100 { try await client.transaction(Array(repeating: item, count: 100)) }
     }
 
-    @Test("First in, first out")
+    @Test("Taking from a FIFO queue of 5,000 items reads at most twice the bytes of a queue of 100")
     func arrival() async throws {
         try await compare(long: 5_000, items: 700) { client, other, path, length in
             try await Self.fill(path, length, at: .atTheEnd, other)
@@ -66,7 +66,7 @@ struct LongQueueTests {
         }
     }
 
-    @Test("A delay queue with many items pending, and a consumer that waits")
+    @Test("Taking from a delay queue with 2,000 pending items reads at most twice the bytes of a queue of 100")
     func delay() async throws {
         try await compare(long: 2_000) { client, other, path, length in
             try await Self.fill(path, length, at: .due(milliseconds: 1 << 50), other)
@@ -79,7 +79,7 @@ struct LongQueueTests {
         }
     }
 
-    @Test("A priority queue, in which each new item comes first")
+    @Test("Taking urgent items from a priority queue of 2,000 reads at most twice the bytes of a queue of 100")
     func priority() async throws {
         try await compare(long: 2_000) { client, other, path, length in
             try await Self.fill(path, length, at: .priority(100), other)
@@ -94,7 +94,7 @@ struct LongQueueTests {
         }
     }
 
-    @Test("A full queue, and a producer that waits")
+    @Test("Waiting to put into a full queue of 2,000 items reads at most twice the bytes of a queue of 100")
     func full() async throws {
         try await compare(long: 2_000) { client, other, path, length in
             try await Self.fill(path, length, at: .atTheEnd, other)
@@ -111,7 +111,7 @@ struct LongQueueTests {
         }
     }
 
-    @Test("A kept listing takes events that are older than it, and notices one that is missing")
+    @Test("A queue index tolerates events older than its listing, and detects a missing event by the child version")
     func index() {
         func names(_ index: QueueIndex) -> [String] { index.head(upTo: 9).names.map(\.text) }
         let (low, middle, high) = ("entry-001-0000000002", "entry-005-0000000000", "entry-009-0000000001")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Requests that travel together", .onServer, .live)
 struct PipelineTests {
-    @Test("Each sees those before it, and fails by itself")
+    @Test("Pipelined requests see the effects of earlier ones, and each fails independently")
     func order() async throws {
         try await Live.run { live in
             var pipeline = Pipeline(try await live.connect())
@@ -27,7 +27,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("A listing of the newest children has the last of them, and whatever it leaves out is older")
+    @Test("A listing of the newest children omits only older children, and still reports the full child count")
     func newest() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -50,7 +50,7 @@ struct PipelineTests {
         }
     }
 
-    @Test("A cancelled task sends nothing, and answers that nobody asks for leave no watch")
+    @Test("A pipeline sends nothing from a cancelled task, and leaves no watch for a reply that is never read")
     func dropped() async throws {
         try await Live.run { live in
             let client = try await live.connect()

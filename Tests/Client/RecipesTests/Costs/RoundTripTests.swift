@@ -23,7 +23,7 @@ struct RoundTripTests {
     }
 
     @Test(
-        "What is free is got in one, also with a new key; in two if more parents are missing",
+        "A free lock or election is won in one round trip, or in two if several parents are missing",
         arguments: Contest.allCases)
     func free(_ contest: Contest) async throws {
         try await Live.run { live in
@@ -38,7 +38,7 @@ struct RoundTripTests {
     }
 
     @Test(
-        "A release grants the next session without a request, however far back it has begun",
+        "A release grants the lock to the next waiting session without another request from that session",
         arguments: [Contest.lock, .election, .write])
     func handOver(_ contest: Contest) async throws {
         try await Live.run { live in
@@ -66,7 +66,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("A waiter whose predecessor gives up lists again, and waits on")
+    @Test("A waiter whose predecessor gives up watches the holder instead, and gets the lock at its release")
     func givingUp() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -83,7 +83,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("The first put into a new queue takes two, the next one")
+    @Test("The first put into a new queue takes two round trips, and the next put takes one")
     func put() async throws {
         try await Live.run { live in
             let queue = DistributedQueue<String>(try await live.connect(), at: live.path + "/new/jobs")
@@ -93,7 +93,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("A waiting take or receive has its item two after the notification", arguments: [false, true])
+    @Test("A waiting take or receive gets its item two round trips after the notification", arguments: [false, true])
     func waiting(receives: Bool) async throws {
         try await Live.run { live in
             let (producer, consumer) = (try await live.connect(), try await live.connect())
@@ -109,7 +109,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("The last member of a count barrier passes in two", arguments: [false, true])
+    @Test("The last member passes a count barrier in two round trips", arguments: [false, true])
     func countBarrier(breaks: Bool) async throws {
         try await Live.run { live in
             let (first, last) = (try await live.connect(), try await live.connect())
@@ -129,7 +129,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("The last member of a double barrier enters in two")
+    @Test("The last member enters a double barrier in two round trips")
     func doubleBarrier() async throws {
         try await Live.run { live in
             let barrier = DoubleBarrier(try await live.connect(), at: live.path, count: 1)
@@ -140,7 +140,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Who has published last publishes with a history in one, and notices another publisher")
+    @Test("The latest publisher publishes with history in one round trip, and still detects another publisher")
     func history() async throws {
         try await Live.run { live in
             let options = ConfigurationOptions<String>(historyLimit: 3)

@@ -34,7 +34,7 @@ struct SharedTransactionTests {
         return (results, writes.value)
     }
 
-    @Test("Puts, also by queue objects of their own")
+    @Test("64 concurrent puts share at most 16 transactions, even through separate queue objects")
     func puts() async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path + "/jobs")
@@ -50,7 +50,7 @@ struct SharedTransactionTests {
         }
     }
 
-    @Test("A put that the servers refuse fails alone")
+    @Test("A refused put does not fail the concurrent puts that share its transaction")
     func refusedPut() async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path + "/jobs")
@@ -68,7 +68,7 @@ struct SharedTransactionTests {
         }
     }
 
-    @Test("Ids", arguments: [false, true])
+    @Test("64 concurrent id draws share at most 16 transactions and get consecutive ids", arguments: [false, true])
     func ids(areKept: Bool) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -82,7 +82,7 @@ struct SharedTransactionTests {
         }
     }
 
-    @Test("Changes of a counter; each learns its own step, and one that overflows fails alone")
+    @Test("64 concurrent counter additions share at most 16 writes, get distinct results, and an overflow fails alone")
     func counter() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -95,7 +95,7 @@ struct SharedTransactionTests {
         }
     }
 
-    @Test("A change whose caller is cancelled while it waits for its batch is not made, and the others are")
+    @Test("A counter addition that times out while it waits for its batch is not applied, and the others are")
     func cancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -15,7 +15,7 @@ struct GatheringExamples {
 
     private func generateLoad() async throws {}
 
-    @Test("Queues")
+    @Test("The manual's examples of FIFO, priority and delay queues run")
     func queues() async throws {
         try await Live.withEnsemble { ensemble in
             let jobs = DistributedQueue<Job>(ensemble, at: "/queues/jobs", limit: 10_000)
@@ -39,7 +39,7 @@ struct GatheringExamples {
         }
     }
 
-    @Test("Barriers")
+    @Test("The manual's examples of gates, barriers and latches run")
     func barriers() async throws {
         try await Live.withEnsemble { ensemble in
             let migration = Gate(ensemble, at: "/gates/migration")

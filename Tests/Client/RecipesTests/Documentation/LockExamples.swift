@@ -28,7 +28,7 @@ struct LockExamples {
     @Sendable static func stopBilling() async {}
     @Sendable static func runBilling(term: FencingToken) async throws {}
 
-    @Test("Semaphore")
+    @Test("The manual's semaphore examples run, with a fixed and with a shared limit")
     func semaphores() async throws {
         try await Live.withEnsemble { ensemble in
             let imports = DistributedSemaphore(ensemble, at: "/semaphores/imports", limit: 4, identity: "host-7")
@@ -48,7 +48,7 @@ struct LockExamples {
         }
     }
 
-    @Test("Several locks together")
+    @Test("The manual's multi-lock examples run")
     func together() async throws {
         try await Live.withEnsemble { ensemble in
             let transfer = MultiLock(ensemble, at: ["/locks/account-7", "/locks/account-9"])
@@ -61,7 +61,7 @@ struct LockExamples {
         }
     }
 
-    @Test("Exclusive lock: place, revocation, sequencer, reentrancy, lock-delay")
+    @Test("The manual's examples of lock positions, revocation, sequencers, reentrancy and lock delay run")
     func exclusive() async throws {
         let (store, order) = (store, order)
         try await Live.withEnsemble { ensemble in
@@ -110,7 +110,7 @@ struct LockExamples {
         }
     }
 
-    @Test("Upgradable reader")
+    @Test("The manual's example of an upgradable read lock runs")
     func upgradable() async throws {
         try await Live.withEnsemble { ensemble in
             let catalogue = ReadWriteLock(ensemble, at: "/locks/catalogue")
@@ -123,7 +123,7 @@ struct LockExamples {
         }
     }
 
-    @Test("Handing over, the simple form, a single service")
+    @Test("The manual's examples of a hand-over, a first-come election and a singleton run")
     func election() async throws {
         try await Live.withEnsemble { ensemble in
             let billing = MasterElection(ensemble, at: "/masters/billing", identity: "host-7:8080")
@@ -149,7 +149,7 @@ struct LockExamples {
         }
     }
 
-    @Test("Once")
+    @Test("The manual's Once example migrates only once when it is run twice")
     func once() async throws {
         try await Live.withEnsemble { ensemble in
             var migrations = 0
@@ -165,7 +165,7 @@ struct LockExamples {
         }
     }
 
-    @Test("A body in an actor")
+    @Test("A lock's body can change the state of the actor that calls it")
     func isolation() async throws {
         actor Ledger {
             var total = 0

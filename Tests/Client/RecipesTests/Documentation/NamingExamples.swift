@@ -13,7 +13,7 @@ struct NamingExamples {
     struct Place: Codable, Sendable { var zone: String }
     struct Done: Error {}
 
-    @Test("Counters and shared values")
+    @Test("The manual's examples of counters and shared values run")
     func counting() async throws {
         try await Live.withEnsemble { ensemble in
             func resize(to size: Int32) throws { if size == 16 { throw Done() } }
@@ -32,7 +32,7 @@ struct NamingExamples {
         }
     }
 
-    @Test("Services by name")
+    @Test("The manual's service discovery example registers an instance and picks it")
     func services() async throws {
         try await Live.withEnsemble { ensemble in
             func call(_ address: String, _ port: Int?) async throws -> String { "\(address):\(port ?? 0)" }
@@ -54,7 +54,7 @@ struct NamingExamples {
         }
     }
 
-    @Test("Staying registered over sessions")
+    @Test("The example loop that keeps a service registered registers it again after its session expires")
     func staying() async throws {
         try await Live.run { live in
             let servers = LiveServer.servers + (try await live.chroot())
@@ -89,7 +89,7 @@ struct NamingExamples {
         }
     }
 
-    @Test("Numbers for workers")
+    @Test("The manual's worker slot example gets number 0 and lists its holder")
     func workers() async throws {
         try await Live.withEnsemble { ensemble in
             @Sendable func serve(workerNumber: Int) async throws -> Int { workerNumber }
@@ -104,7 +104,7 @@ struct NamingExamples {
         }
     }
 
-    @Test("Caches")
+    @Test("The manual's subtree cache example reads a value and receives every node as a change")
     func caches() async throws {
         try await Live.withEnsemble { ensemble in
             try await ensemble.session.ensurePath("/flags/ui")
@@ -127,7 +127,7 @@ struct NamingExamples {
         }
     }
 
-    @Test("Configuration with history, answers and several keys")
+    @Test("The manual's examples of configuration history, acknowledgements and sets publish and roll back")
     func configuration() async throws {
         try await Live.withEnsemble { ensemble in
             let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path

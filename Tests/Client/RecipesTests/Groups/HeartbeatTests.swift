@@ -18,7 +18,7 @@ struct HeartbeatJudgeTests {
         FailureDetector(suspectAfter: .seconds(3), deadAfter: .seconds(10))
     }
 
-    @Test("Silence makes suspect, then dead; a beat makes alive again")
+    @Test("A silent member becomes suspect and then dead, and a heartbeat makes it alive again")
     func silence() {
         var judge = Self.judge()
         #expect(Self.words(judge.observe([Self.member("a", 0)], at: .zero)) == ["a alive"])
@@ -33,7 +33,7 @@ struct HeartbeatJudgeTests {
         #expect(Self.words(judge.observe([Self.member("a", 2)], at: .seconds(13))) == ["a alive"])
     }
 
-    @Test("A node that goes is dead at once, is remembered, and is alive when it comes back")
+    @Test("A member whose node is deleted is dead at once, stays listed, and is alive again when it rejoins")
     func gone() {
         var judge = Self.judge()
         _ = judge.observe([Self.member("a", 0), Self.member("b", 0)], at: .zero)
@@ -45,7 +45,7 @@ struct HeartbeatJudgeTests {
         #expect(back.map(\.condition) == [.alive] && back[0].member.incarnation == Zxid(rawValue: 9))
     }
 
-    @Test("Time in which the monitor could not look counts for nobody")
+    @Test("Time during which the monitor could not observe the group does not count as a member's silence")
     func gap() {
         var judge = Self.judge()
         _ = judge.observe([Self.member("a", 0)], at: .zero)
@@ -55,7 +55,7 @@ struct HeartbeatJudgeTests {
         #expect(judge.observe([Self.member("a", 0)], at: .seconds(101)).map(\.condition) == [.suspect])
     }
 
-    @Test("Without time limits only a node that goes counts")
+    @Test("A failure detector without timeouts declares a member dead only when its node is deleted")
     func noBeats() {
         var judge = FailureDetector(suspectAfter: nil, deadAfter: nil)
         _ = judge.observe([Self.member("a", 0)], at: .zero)
@@ -63,7 +63,7 @@ struct HeartbeatJudgeTests {
         #expect(judge.observe([], at: .seconds(1_000_001)).map(\.condition) == [.dead(.gone)])
     }
 
-    @Test("No more than a thousand that have gone are remembered: the last ones")
+    @Test("A failure detector remembers only the last 1,000 departed members")
     func memory() {
         var judge = Self.judge()
         let limit = FailureDetector.memoryLimit
@@ -88,7 +88,7 @@ struct LiveHeartbeatTests {
         }
     }
 
-    @Test("A silent member is suspected, one that beats is not, one that goes is dead at once")
+    @Test("A heartbeat monitor reports a member as suspect when silent, alive after a beat and dead after it leaves")
     func life() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path)
@@ -108,7 +108,7 @@ struct LiveHeartbeatTests {
         }
     }
 
-    @Test("Without limits a death is told by the node alone, also when the session expires")
+    @Test("A heartbeat monitor without timeouts reports a member as dead when its session expires")
     func expired() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -122,7 +122,7 @@ struct LiveHeartbeatTests {
         }
     }
 
-    @Test("A monitor whose connection is lost goes on")
+    @Test("A heartbeat monitor reports a member's departure after its own connection was dropped")
     func lostConnection() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)

@@ -34,7 +34,7 @@ struct LiveCommandTests {
         return try #require(last)
     }
 
-    @Test("Every client carries out every command in order, and the console sees who has and who has not")
+    @Test("Every client runs every command in order, and the status shows which clients have yet to acknowledge")
     func life() async throws {
         try await Live.run { live in
             let console = CommandChannel(try await live.connect(), at: live.path)
@@ -64,7 +64,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("A handler that throws is acknowledged as failed; effects in the ensemble are in the same transaction")
+    @Test("A handler that throws is acknowledged as failed, and a handler's writes commit with its acknowledgement")
     func outcomes() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -90,7 +90,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("A client that dies over a command gets it again, marked; done while it was cancelled is acknowledged")
+    @Test("A command interrupted by a session expiry is redelivered as repeated, and acknowledged despite cancellation")
     func repeated() async throws {
         try await Live.run { live in
             let console = CommandChannel(try await live.connect(), at: live.path)
@@ -127,7 +127,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("A new client begins after the newest command")
+    @Test("A new client that starts at the next command skips the commands published earlier")
     func newcomer() async throws {
         try await Live.run { live in
             let channel = CommandChannel(try await live.connect(), at: live.path)
@@ -142,7 +142,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("A command that is withdrawn at any moment is passed over or done, and holds up nothing")
+    @Test("A command that is withdrawn at any step is skipped or run once, and does not block the next command")
     func withdrawn() async throws {
         try await Live.run { live in
             let console = CommandChannel(try await live.connect(), at: live.path)
@@ -162,7 +162,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("What the servers refuse: of a handler's operations it ends the run, a result that is too long does not")
+    @Test("A refused handler operation ends a command client's run, but an oversized result is replaced by a note")
     func refusals() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -190,7 +190,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("Answers that are lost and connections that fail: each command once, at every step")
+    @Test("A client runs each command exactly once when a reply is lost at any step")
     func lostConnections() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -215,7 +215,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("A publication whose answer is lost at any step is there once; a cancelled one leaves nothing or stays whole")
+    @Test("A command is published once if a reply is lost at any step, and not at all if publish throws cancelled")
     func publishing() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -252,7 +252,7 @@ struct LiveCommandTests {
         }
     }
 
-    @Test("Old commands go with their acknowledgements; who was too late knows how many it missed")
+    @Test("A channel prunes old commands, and tells a late client how many it has missed")
     func retention() async throws {
         try await Live.run { live in
             let client = try await live.connect()

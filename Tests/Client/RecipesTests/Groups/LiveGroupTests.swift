@@ -32,7 +32,7 @@ struct LiveGroupTests {
         return joining
     }
 
-    @Test("Members come, change and go, and followers see it with everybody who is there")
+    @Test("A group's subscriber sees members join, update and leave, each time with the full member list")
     func life() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path + "/deep/g")
@@ -59,7 +59,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("A burst of a hundred members arrives whole")
+    @Test("A group's subscriber sees all of 100 members that joined concurrently, and sees them leave")
     func many() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path)
@@ -78,7 +78,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("A name is a member's once: the second session waits, times out, or is refused at once")
+    @Test("Joining under a name that is taken fails at once, times out, or waits until the other member leaves")
     func taken() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path)
@@ -101,7 +101,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("A node of the own session that the attempt has not made is waited for: whoever left it removes it")
+    @Test("A join waits for a leftover node of its own session to be deleted instead of adopting it")
     func ownLeftover() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -119,7 +119,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("Watches that somebody removes are armed again: followers miss nobody, and members stay")
+    @Test("After their watches are removed, a subscriber still sees joins and a member still restores its node")
     func removedWatches() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -142,7 +142,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("A member's node that somebody removes is made again, with the newest payload")
+    @Test("A member whose node is deleted recreates it with the newest payload")
     func removed() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -163,7 +163,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("A body is cancelled when the session ends, and the membership is lost")
+    @Test("When the session expires, withMembership cancels its body and throws holdLost")
     func lost() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -187,7 +187,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("Beats move the version on and are no news for followers")
+    @Test("Heartbeats increase a member's version and are not reported to subscribers as changes")
     func beats() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path)
@@ -203,7 +203,7 @@ struct LiveGroupTests {
         }
     }
 
-    @Test("Members of a party have kazoo's names, and are known by what they call themselves")
+    @Test("Members of a party get kazoo's node names, may share an identity, and cannot have a payload")
     func party() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path, naming: .party)
@@ -223,7 +223,7 @@ struct LiveGroupTests {
 
 @Suite("Groups, interrupted", .onServer, .live)
 struct InterruptedGroupTests {
-    @Test("Cancelled at any point of joining, nothing is left")
+    @Test("A join that is cancelled at any step leaves no member behind")
     func cancelled() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -251,7 +251,7 @@ struct InterruptedGroupTests {
         }
     }
 
-    @Test("A session that ends at any point of joining ends the attempt or the membership")
+    @Test("A session expiry at any step of a join ends the attempt or the membership, and leaves no member")
     func expired() async throws {
         try await Live.run { live in
             let watching = Group(try await live.connect(), at: live.path)
@@ -281,7 +281,7 @@ struct InterruptedGroupTests {
     }
 
     @Test(
-        "The connection fails at any step of joining: joined all the same, once",
+        "A join creates exactly one member when the connection fails at any step",
         arguments: LostConnectionTests.Fault.allCases)
     func lostConnection(_ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
@@ -303,7 +303,7 @@ struct InterruptedGroupTests {
         }
     }
 
-    @Test("A follower whose connection is lost again and again misses nobody")
+    @Test("A group's subscriber misses no member when its connection is dropped repeatedly")
     func follower() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)

@@ -88,7 +88,7 @@ struct LivePartitionerTests {
             && (counts.max() ?? 0) - (counts.min() ?? 0) <= 1
     }
 
-    @Test("Shares follow the members that come, leave and die; never two at once, tokens grow, few move")
+    @Test("Shares are rebalanced with few moves as members join, leave and die, and never have two owners")
     func life() async throws {
         try await Live.run { live in
             let judge = ShareJudge()
@@ -124,7 +124,7 @@ struct LivePartitionerTests {
         }
     }
 
-    @Test("An error of one body ends the whole run and frees every share; a body that returns keeps its share")
+    @Test("An error in one share's body ends the run and frees all shares; a body that returns keeps its share")
     func errors() async throws {
         struct Problem: Error {}
         try await Live.run { live in
@@ -151,7 +151,7 @@ struct LivePartitionerTests {
         }
     }
 
-    @Test("Newcomers that never cease to come do not hold up the assignment for ever")
+    @Test("A steady stream of new members does not postpone the assignment of shares forever")
     func settling() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -171,7 +171,7 @@ struct LivePartitionerTests {
         }
     }
 
-    @Test("An assignment that somebody has overwritten is replaced when the members change")
+    @Test("A corrupt assignment is replaced when the members change")
     func overwritten() async throws {
         try await Live.run { live in
             let judge = ShareJudge()
@@ -186,7 +186,7 @@ struct LivePartitionerTests {
         }
     }
 
-    @Test("Connections that fail again and again lose nothing: the shares stay and no two run one")
+    @Test("Shares are balanced and never have two owners although a member's connection fails repeatedly")
     func lostConnections() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)

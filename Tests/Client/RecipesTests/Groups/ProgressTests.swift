@@ -21,7 +21,7 @@ struct ProgressLedgerTests {
         GroupChange(members: [], joined: joined, left: left, changed: changed)
     }
 
-    @Test("Totals add up; a total that one does not know, nobody knows")
+    @Test("Progress is summed over the workers, and the total is unknown if any worker's total is unknown")
     func totals() throws {
         var ledger = ProgressLedger()
         let a = try Self.worker("a", ProgressReport(done: 3, total: 10))
@@ -32,7 +32,7 @@ struct ProgressLedgerTests {
         #expect(unknown.done == 8 && unknown.total == nil)
     }
 
-    @Test("Rates are units over the leader's time, over the last eight reports")
+    @Test("The progress rate and remaining time are computed from the server timestamps of the last eight reports")
     func rates() throws {
         var ledger = ProgressLedger()
         var summary = ledger.take(Self.change(joined: [try Self.worker("a", ProgressReport(total: 1_000), at: 0)]))
@@ -47,7 +47,7 @@ struct ProgressLedgerTests {
         #expect(summary.rate == 20 && summary.remaining == .seconds(35))
     }
 
-    @Test("A worker that goes without having finished is lost, until it comes back")
+    @Test("A worker that disappears without finishing is reported as lost until it comes back")
     func lost() throws {
         var ledger = ProgressLedger()
         let a = try Self.worker("a", ProgressReport(done: 3, total: 10))
@@ -59,7 +59,7 @@ struct ProgressLedgerTests {
         #expect(back.workers.map(\.state) == [.running] && back.done == 1 && back.workers[0].rate == nil)
     }
 
-    @Test("A worker that finishes leaves a record in the place of its node, which is never lost")
+    @Test("A finished worker's record replaces its node, and removing the record does not report the worker as lost")
     func finished() throws {
         var ledger = ProgressLedger()
         let running = try Self.worker("a", ProgressReport(done: 9, total: 10))
@@ -70,7 +70,7 @@ struct ProgressLedgerTests {
         #expect(ledger.take(Self.change(left: [record])).workers.isEmpty)
     }
 
-    @Test("What is no report is counted and shown nowhere; sums do not overflow")
+    @Test("An undecodable progress report is counted as invalid and left out, and the sums do not overflow")
     func strange() throws {
         var ledger = ProgressLedger()
         let junk = GroupMember(name: "junk", node: Say.node("?"))
@@ -82,7 +82,7 @@ struct ProgressLedgerTests {
         #expect(ledger.take(Self.change(left: [junk])).invalid == 0)
     }
 
-    @Test("No more than a thousand lost workers are remembered")
+    @Test("A progress ledger remembers at most 1,000 lost workers")
     func memory() throws {
         var ledger = ProgressLedger()
         let workers = try (0...ProgressLedger.lostLimit).map { try Self.worker("w\($0)", ProgressReport()) }
@@ -104,7 +104,7 @@ struct LiveProgressTests {
         }
     }
 
-    @Test("A console sees workers begin, report, finish, fail and get lost")
+    @Test("A progress board's subscriber sees workers start, report, finish, fail and get lost")
     func life() async throws {
         try await Live.run { live in
             let board = ProgressBoard(try await live.connect(), at: live.path, interval: .milliseconds(1))
@@ -140,7 +140,7 @@ struct LiveProgressTests {
         }
     }
 
-    @Test("However often a worker reports, it writes once in the interval; the last report is always written")
+    @Test("A worker writes its progress at most once per interval, and always writes its final report")
     func rateLimited() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -158,7 +158,7 @@ struct LiveProgressTests {
         }
     }
 
-    @Test("A worker of the same name replaces what a finished one left, and the oldest records go")
+    @Test("A new worker replaces a finished record of the same name, and only the newest records are kept")
     func records() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -174,7 +174,7 @@ struct LiveProgressTests {
         }
     }
 
-    @Test("The connection fails at any step of a worker's life: its record is there all the same")
+    @Test("A worker is recorded as finished when its connection fails at any step")
     func lostConnection() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)

@@ -17,7 +17,7 @@ struct RosterTests {
         return roster
     }
 
-    @Test("First everybody is told, sorted by name, though there is nobody; then only changes")
+    @Test("A roster's first change lists all members sorted by name, and is reported once even for an empty group")
     func first() throws {
         var empty = Roster(of: "/g")
         #expect(empty.needsListing)
@@ -34,7 +34,7 @@ struct RosterTests {
         #expect(change.left.isEmpty && change.changed.isEmpty)
     }
 
-    @Test("After a burst of changes only who is new or changed is read, and all is one change")
+    @Test("After a burst of notifications a roster reads only new and changed members, and reports one change")
     func burst() throws {
         var roster = Self.told()
         for path in ["/g/b", "/g", "/g/a"] { roster.changed(path) }
@@ -48,7 +48,7 @@ struct RosterTests {
         #expect(Self.names(change.left) == ["a"] && change.changed.map(\.text) == ["two"])
     }
 
-    @Test("Who leaves and joins anew between two looks is told as both")
+    @Test("A member that leaves and rejoins between two reads is reported as both left and joined")
     func anew() throws {
         var roster = Self.told()
         roster.changed("/g/a")
@@ -60,7 +60,7 @@ struct RosterTests {
         #expect(change.members.first?.incarnation == Zxid(rawValue: 8))
     }
 
-    @Test("A heartbeat is no change")
+    @Test("A roster reports no change for a heartbeat")
     func beat() {
         var roster = Self.told()
         roster.changed("/g/a")
@@ -69,7 +69,7 @@ struct RosterTests {
         #expect(change == nil)
     }
 
-    @Test("Who goes between listing and reading has not been there, and is not asked for again")
+    @Test("A member that leaves between the listing and the read is omitted and not read again")
     func goneInBetween() {
         var roster = Roster(of: "/g")
         roster.listed(["a", "b"])
@@ -79,7 +79,7 @@ struct RosterTests {
         #expect(change.map { Self.names($0.members) } == ["b"])
     }
 
-    @Test("After a time that nobody has watched everybody is read anew, and only changes are told")
+    @Test("After losing its watches a roster reads all members again, and reports nothing if none has changed")
     func forgotten() {
         var roster = Self.told()
         roster.forget()

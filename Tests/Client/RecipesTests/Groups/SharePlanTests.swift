@@ -25,9 +25,7 @@ struct SharePlanTests {
         return shares.count - kept
     }
 
-    @Test(
-        "Every share has an owner, nobody has more than one above another, and as few as possible move: all small cases"
-    )
+    @Test("For all small cases, a plan assigns every share, is balanced, and moves as few shares as possible")
     func exhaustive() {
         var cases = 0
         for shareCount in 0...4 {
@@ -64,7 +62,7 @@ struct SharePlanTests {
         #expect(cases == 1_243)
     }
 
-    @Test("Members that come and go at random never move more than they must")
+    @Test("A plan stays balanced and moves as few shares as possible while members join and leave at random")
     func random() {
         var random = SplitMix(state: 7)
         let shares = Self.names("s", 30)
@@ -84,13 +82,13 @@ struct SharePlanTests {
         }
     }
 
-    @Test("Without members nobody has anything; shares that are no longer there vanish")
+    @Test("A plan is empty without members, and drops shares that no longer exist")
     func edges() {
         #expect(SharePlan.assign(["a"], to: [], keeping: ["a": "m"]).isEmpty)
         #expect(SharePlan.assign(["a"], to: ["m"], keeping: ["a": "m", "b": "m"]) == ["a": "m"])
     }
 
-    @Test("An assignment is corrected only if it is wrong: at once if somebody has gone, not for newcomers alone")
+    @Test("Only a wrong assignment is corrected, and urgently only if an owner has left")
     func corrections() throws {
         let right = ShareAssignment(generation: 4, owners: ["x": "a", "y": "b"])
         func correction(_ current: ShareAssignment?, _ members: String...) -> (new: ShareAssignment, isUrgent: Bool)? {

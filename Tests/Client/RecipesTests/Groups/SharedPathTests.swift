@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Boards, channels and partitioners beside other nodes", .onServer, .live)
 struct SharedPathTests {
-    @Test("The sums of a board include the workers that it has removed, also when many end at once")
+    @Test("A progress board's sums include pruned workers, even when many finish at once")
     func sums() async throws {
         try await Live.run { live in
             let board = ProgressBoard(try await live.connect(), at: live.path, keepingFinished: 2)
@@ -28,7 +28,7 @@ struct SharedPathTests {
         }
     }
 
-    @Test("A board neither removes nor replaces a value below it")
+    @Test("A progress board neither deletes nor replaces a configuration below its path")
     func valueBelowBoard() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -44,7 +44,7 @@ struct SharedPathTests {
         }
     }
 
-    @Test("The node of a channel or of worker numbers is never empty again, so it stays if it is a container")
+    @Test("A command channel and worker slots leave a child in their container node, so that it is not removed")
     func containers() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -60,7 +60,9 @@ struct SharedPathTests {
         }
     }
 
-    @Test("A name that no node can have is refused", arguments: ["eu/7", "", ".", "..", "a\u{0}"])
+    @Test(
+        "Groups, boards, channels, partitioners and services refuse a name that is not a valid node name",
+        arguments: ["eu/7", "", ".", "..", "a\u{0}"])
     func names(_ name: String) async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path)
@@ -84,7 +86,7 @@ struct SharedPathTests {
         }
     }
 
-    @Test("A command that cannot be removed is an error, not a loop")
+    @Test("Withdrawing a command whose node cannot be deleted throws notEmpty instead of retrying forever")
     func stuckCommand() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -34,7 +34,7 @@ struct OptionalWatchTests {
         }
     }
 
-    @Test("A watch on the children fires although the same session consumes the queue")
+    @Test("A children watch on a long queue fires although the same session consumes the queue")
     func childrenWatch() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -14,7 +14,7 @@ struct QueueAdmissionTests {
             aversion: 0, ephemeralOwner: .none, dataLength: 0, numChildren: count, pzxid: .zero)
     }
 
-    @Test("Puts that were under way during a count take room, until a later count includes them")
+    @Test("Puts in flight count against a queue's limit until a later child count includes them")
     func underWay() {
         var admission = QueueAdmission()
         #expect(admission.admit(2, limit: 3, queue: nil, counted: 0) == .admitted)
@@ -25,7 +25,7 @@ struct QueueAdmissionTests {
         #expect(admission.admit(1, limit: 3, queue: queue(of: 2), counted: 2) == .admitted)
     }
 
-    @Test("Credit is a sixteenth of the room that is left, and only for the limit under which it was counted")
+    @Test("A producer may fill a sixteenth of the free room without recounting, but only under the same queue limit")
     func credit() {
         var admission = QueueAdmission()
         var unseen = [admission.admitFromCache(1, limit: nil)]
@@ -34,7 +34,7 @@ struct QueueAdmissionTests {
         #expect(unseen == [false, false, true, true, false, true])
     }
 
-    @Test("The counter is read from a stat, up to where it stands still")
+    @Test("A queue's stat shows whether its sequence numbers are exhausted")
     func numbers() {
         let last = QueueItemName.lastSequence
         let found = [0, last, last + 1, .max].map { QueueAdmission.hasSequenceNumbers(queue(of: 0, made: $0)) }
@@ -43,7 +43,8 @@ struct QueueAdmissionTests {
     }
 
     @Test(
-        "Tasks of one client fill a queue exactly, through one object or many", arguments: [1, 10, 50], [false, true])
+        "Concurrent tryPut calls of one client fill a queue exactly to its limit, through one object or many",
+        arguments: [1, 10, 50], [false, true])
     func tries(_ limit: Int, _ sharesObject: Bool) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -60,7 +61,7 @@ struct QueueAdmissionTests {
         }
     }
 
-    @Test("Tasks of one client that wait for room never exceed the limit, and all get their turn")
+    @Test("Producers of one client that wait for room never exceed the queue's limit, and all succeed")
     func waiters() async throws {
         try await Live.run { live in
             let queue = DistributedQueue<String>(try await live.connect(), at: live.path, limit: 3)
@@ -78,7 +79,7 @@ struct QueueAdmissionTests {
         }
     }
 
-    @Test("The pin of a value at the same path takes no room")
+    @Test("The pin child of a configuration at a queue's path does not count against the queue's limit")
     func pin() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -94,7 +95,7 @@ struct QueueAdmissionTests {
         }
     }
 
-    @Test("Nor does a pin whose value was never written keep a put waiting")
+    @Test("A pin child without a stored value does not block a put or count as an item")
     func pinWithoutValue() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -105,7 +106,7 @@ struct QueueAdmissionTests {
         }
     }
 
-    @Test("A client forgets queues beyond its limit, except those that are in use")
+    @Test("A client evicts idle queue producers beyond its limit, and keeps those in use")
     func forgetting() {
         let table = QueueProducer.Table()
         let used = table.producer(at: "/used")

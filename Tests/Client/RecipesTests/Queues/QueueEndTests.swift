@@ -12,7 +12,7 @@ struct QueueEndTests {
     private static let last = QueueItemName.lastSequence
     private static let exhausted = ZooKeeperError(.sequenceExhausted, path: "/q")
 
-    @Test("Items are put up to the last number and not one more, by whatever client; all can be taken")
+    @Test("A queue accepts items up to its last sequence number and refuses more, and all items can be taken")
     func lastNumber() async throws {
         try await CountersNearTheEnd.run(["/q": Self.last - 1]) { connect in
             let queue = DistributedQueue<String>(try await connect(), at: "/q")
@@ -30,7 +30,7 @@ struct QueueEndTests {
         }
     }
 
-    @Test("Where the counter stands still nothing is put, and items are still taken, returned and parted")
+    @Test("A queue whose sequence counter is exhausted refuses puts, but still takes, returns and splits items")
     func standstill() async throws {
         try await CountersNearTheEnd.run(["/q": Int32.max - 2]) { connect in
             let client = try await connect()
@@ -59,7 +59,7 @@ struct QueueEndTests {
         }
     }
 
-    @Test("No command is published or carried out beyond the last number")
+    @Test("No command is published or run beyond the channel's last sequence number")
     func commands() async throws {
         try await CountersNearTheEnd.run(["/c": 0, "/c/commands": Self.last]) { connect in
             let client = try await connect()

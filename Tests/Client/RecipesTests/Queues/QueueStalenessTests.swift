@@ -25,7 +25,9 @@ struct QueueStalenessTests {
         return delivery?.item
     }
 
-    @Test("Items that were read ahead are not taken for new ones of the same names", arguments: [false, true])
+    @Test(
+        "Items that were read ahead are not mistaken for new items of the same names in a recreated queue",
+        arguments: [false, true])
     func readAhead(_ claims: Bool) async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -42,7 +44,7 @@ struct QueueStalenessTests {
     }
 
     @Test(
-        "A transaction that is sent again after an outage does not get a new item of the name",
+        "A take or claim that is retried after a lost reply returns the new item of a recreated queue",
         arguments: [false, true])
     func repeated(_ claims: Bool) async throws {
         try await Live.run { live in
@@ -68,7 +70,7 @@ struct QueueStalenessTests {
         }
     }
 
-    @Test("A finish that is repeated does not remove a new item of the same name")
+    @Test("A finish that is retried after a lost reply does not delete a new item of the same name")
     func repeatedFinish() async throws {
         try await Live.run { live in
             let (client, relay) = try await LostConnectionTests.relayed(live)
@@ -96,7 +98,7 @@ struct QueueStalenessTests {
         }
     }
 
-    @Test("Whoever waits at a queue whose node is removed gets the next item, whatever its name")
+    @Test("A consumer that waits while the queue's node is recreated gets the new item, although its name is reused")
     func waiter() async throws {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
@@ -112,7 +114,7 @@ struct QueueStalenessTests {
         }
     }
 
-    @Test("The claim of an item that another library has taken does not outlast its delivery")
+    @Test("The claim on an item that another library has taken does not block a new item of the same name")
     func orphanedClaim() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -127,7 +129,7 @@ struct QueueStalenessTests {
         }
     }
 
-    @Test("A take that was given up at any step leaves no candidate that overtakes a more urgent item")
+    @Test("A take that is cancelled at any step leaves no prefetched item that overtakes a more urgent one")
     func abandonedTake() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -150,7 +152,7 @@ struct QueueStalenessTests {
         }
     }
 
-    @Test("A timeout of zero tries once")
+    @Test("A put, take or receive with a timeout of zero tries once, and throws deadlineExceeded if it must wait")
     func zeroTimeout() async throws {
         try await Live.run { live in
             let client = try await live.connect()

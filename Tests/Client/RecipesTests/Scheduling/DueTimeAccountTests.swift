@@ -141,7 +141,7 @@ struct DueTimeAccountTests {
         }
     }
 
-    @Test("More than 10,000 due times: each is run, joined or skipped exactly once, and nothing else runs")
+    @Test("Under random pauses and timetable changes, each of over 10,000 due times is run, joined or skipped once")
     func ledger() throws {
         var total = (times: 0, changes: 0, pauses: 0, requests: 0)
         for seed: UInt64 in 1...12 {

@@ -25,7 +25,7 @@ struct LiveScheduleTests {
         return runs.value
     }
 
-    @Test("An answer is lost at any step: every time still runs once")
+    @Test("A schedule runs every due time exactly once when a reply is lost at any step")
     func lostAnswers() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -44,7 +44,9 @@ struct LiveScheduleTests {
         }
     }
 
-    @Test("A run whose session ends is cancelled, and repeated elsewhere only if asked", arguments: [1, 2])
+    @Test(
+        "A run whose session expires is cancelled, and another scheduler repeats it only if attempts remain",
+        arguments: [1, 2])
     func interruption(_ attempts: Int) async throws {
         try await Live.run { live in
             let (client, began) = (try await live.connect(), OneShot<Schedule.Run>())
@@ -69,8 +71,7 @@ struct LiveScheduleTests {
         }
     }
 
-    @Test(
-        "A failure is recorded and the schedule goes on; a run that is over writes nothing; a run costs three requests")
+    @Test("A schedule records a failed run and continues within three requests, and the ended run cannot write")
     func failure() async throws {
         try await Live.run { live in
             let schedule = try Self.schedule(try await live.connect(), live.path)
@@ -95,7 +96,7 @@ struct LiveScheduleTests {
     }
 
     @Test(
-        "Somebody else's node is not overwritten",
+        "A schedule throws dataInconsistency instead of overwriting a state node with foreign or invalid data",
         arguments: ["mine", #"{"timetable":"","done":-9223372036854775808,"runs":[]}"#])
     func stranger(_ text: String) async throws {
         try await Live.run { live in

@@ -45,7 +45,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("No run begins in a pause but one that is asked for; its times are one record")
+    @Test("A paused schedule starts only manually requested runs, and records its skipped times as one entry")
     func pause() async throws {
         try await Live.run { live in
             let (client, runs) = (try await live.connect(), Heard<Schedule.Run>())
@@ -71,7 +71,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("An answer to a request is lost at any step: it still makes one run")
+    @Test("runNow starts exactly one run when a reply is lost at any step")
     func lostRequest() async throws {
         try await Live.run { live in
             let relay = try LostConnectionTests.relay()
@@ -92,7 +92,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("A job that hangs is cancelled and has failed, even if it returns; a host that keeps failing hands over")
+    @Test("A job that exceeds its time limit is cancelled and fails, and a host that keeps failing hands over")
     func timeLimit() async throws {
         try await Live.run { live in
             let (client, table) = (try await live.connect(), try Timetable("@yearly"))
@@ -112,7 +112,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("A scheduler with another timetable is told, and learns the schedule's next time")
+    @Test("A standby scheduler with a different timetable reports the difference, and sees the schedule's next time")
     func otherTimetable() async throws {
         try await Live.run { live in
             let first = try await Self.serve(
@@ -127,7 +127,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("Schedules are found at any depth; where there is none, none can be operated")
+    @Test("Schedules are listed at any depth, and pausing a path that is not a schedule throws noNode")
     func list() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -143,7 +143,7 @@ struct OperatedScheduleTests {
         }
     }
 
-    @Test("What has waited through a pause is overdue only from its end")
+    @Test("A run that became due during a pause counts as overdue only from the end of the pause")
     func overdue() throws {
         var (state, control) = (ScheduleState(since: 0), ScheduleControl())
         _ = state.advance(
@@ -156,7 +156,7 @@ struct OperatedScheduleTests {
         #expect(answers == [false, true])
     }
 
-    @Test("Pauses that nobody deals with have a limit")
+    @Test("Pausing a schedule throws quotaExceeded when too many earlier pauses are still unprocessed")
     func pauseLimit() throws {
         var control = ScheduleControl()
         for _ in 0..<RecipeLimits.pauses.value {

@@ -29,28 +29,28 @@ struct ScheduleStateTests {
         state.runs.filter { $0.outcome == .skipped }.map { $0.firstDueMilliseconds...$0.dueMilliseconds }
     }
 
-    @Test("Nothing runs early or twice, also if the clock is set back; missed times are joined")
+    @Test("A schedule runs nothing early or twice even if the clock goes back, and joins missed times into one run")
     mutating func join() throws {
         let rules = try Self.rules()
         let runs = [99, 100, 100, 20, 199, 1_000_000_000_050].map { run(at: $0, rules) }
         #expect(runs == [nil, 100...100, nil, nil, nil, 200...1_000_000_000_000])
     }
 
-    @Test("Missed times are caught up, the oldest first, as far back as asked")
+    @Test("The catch-up policy runs missed times oldest first, and skips those outside its window")
     mutating func catchUp() throws {
         let rules = try Self.rules(.catchUp(within: .milliseconds(200)))
         let runs = [500, 500, 500, 500].map { run(at: $0, rules) }
         #expect(runs == [300...300, 400...400, 500...500, nil] && skipped == [100...200])
     }
 
-    @Test("Late times are skipped, but not one that the last run has delayed")
+    @Test("The skip policy skips late due times, except one that the previous run has delayed")
     mutating func skip() throws {
         let rules = try Self.rules(.skip(after: .milliseconds(10)))
         let runs = [run(at: 211, rules), run(at: 410, until: 580, rules), run(at: 581, rules)]
         #expect(runs == [nil, 400...400, 500...500] && skipped == [100...200, 300...300])
     }
 
-    @Test("Times during a run are skipped if asked, and older ones are still caught up")
+    @Test("With overrun set to skip, due times during a run are skipped, and older ones are still caught up")
     mutating func overrun() throws {
         let rules = try Self.rules(.catchUp(), .skip)
         let runs = [
@@ -59,7 +59,7 @@ struct ScheduleStateTests {
         #expect(runs == [100...100, nil, 400...400, 500...500] && skipped == [200...300])
     }
 
-    @Test("An interrupted run is repeated as often as asked, a failed one is not")
+    @Test("An interrupted run is retried up to the attempt limit, but a failed run is not retried")
     mutating func attempts() throws {
         let rules = try Self.rules(attempts: 2)
         let runs =
@@ -67,7 +67,7 @@ struct ScheduleStateTests {
         #expect(runs == [100...100, 100...100, nil, 200...200, nil])
     }
 
-    @Test("No attempt begins later than a run may")
+    @Test("An interrupted run is not retried once it is later than the skip policy allows")
     mutating func lateAttempt() throws {
         let rules = try Self.rules(.skip(after: .milliseconds(10)), attempts: 5)
         let runs = [100, 110, 111, 105].map { run(at: $0, rules, .interrupted) }
@@ -75,7 +75,7 @@ struct ScheduleStateTests {
     }
 
     @Test(
-        "Waking is no lateness, but coming late is",
+        "With no lateness allowed, a run starts just after its due time only if the scheduler was waiting for it",
         arguments: [Schedule.Missed.skip(after: .zero), .catchUp(within: .zero)])
     mutating func lateZero(_ missed: Schedule.Missed) throws {
         let rules = try Self.rules(missed, every: 10_000)
@@ -85,7 +85,7 @@ struct ScheduleStateTests {
     }
 
     @Test(
-        "Times that were missed under the former timetable are still owed, and none of the new one",
+        "After a timetable change, missed times of the old timetable still run, but no past times of the new one",
         arguments: [true, false])
     mutating func overdueAtChange(isReadable: Bool) throws {
         let old = try Self.rules(every: 1_000)
@@ -95,7 +95,7 @@ struct ScheduleStateTests {
         #expect(runs == [nil, 1_000...1_000, isReadable ? 2_000...2_000 : nil, nil, 2_700...2_700])
     }
 
-    @Test("A new timetable begins when it comes, and ten runs are kept")
+    @Test("A new timetable applies only from the moment of the change, and the state keeps the last ten runs")
     mutating func newTimetable() throws {
         let (old, new) = (try Self.rules(every: 10_000), try Self.rules(.catchUp()))
         let runs = [run(at: 60, old), run(at: 5_050, new), run(at: 5_100, new)]

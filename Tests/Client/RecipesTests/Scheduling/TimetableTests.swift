@@ -26,7 +26,7 @@ struct TimetableTests {
     }
 
     @Test(
-        "Expressions name the times that cron does",
+        "Cron expressions yield the same due times as cron",
         arguments: [
             (" 0  3\t* * *\r\n", "2026-12-31T03:00 2027-01-01T03:00"),
             ("*/25 9-10 * * MON-fri", "2026-12-25T10:20 2026-12-25T10:25 2026-12-25T10:50 2026-12-28T09:00"),
@@ -42,7 +42,7 @@ struct TimetableTests {
     func times(_ expression: String, _ times: String) throws { try follows(try Timetable(expression), times) }
 
     @Test(
-        "On the days when clocks change a fixed time comes once, and others follow the clock",
+        "Across daylight saving changes a fixed time is due once, and wildcard times follow the clock",
         arguments: [
             ("Europe/Berlin", "30 2 * * *", "2027-03-27T01:30 2027-03-28T01:00 2027-03-29T00:30"),
             ("Europe/Berlin", "0,30 2,3 * * *", "2027-03-28T00:00 2027-03-28T01:00 2027-03-28T01:30 2027-03-29T00:00"),
@@ -65,7 +65,7 @@ struct TimetableTests {
     }
 
     @Test(
-        "The system's files say what Foundation says, also after their last listed change",
+        "UTC offsets from the system's time zone files match Foundation's, even after the last listed transition",
         .enabled(if: berlinFile != nil),
         arguments: Array(rules.keys) + ["Asia/Kolkata", "Europe/Dublin"])
     func files(_ name: String) throws {
@@ -81,7 +81,7 @@ struct TimetableTests {
     }
 
     @Test(
-        "What is wrong is said",
+        "An invalid cron expression or time zone is refused with a message that names the problem",
         arguments: [
             ("0 3 * *", "UTC", "4 of the 5 fields"), ("0 24 * * *", "UTC", "hour must be from 0 to 23, not \"24\""),
             ("*/90 * * * *", "UTC", "step of the minute"), ("0 0 30 2 *", "UTC", "no date matches"),
@@ -99,7 +99,7 @@ struct TimetableTests {
     }
 
     @Test(
-        "Other spellings mean the same, and every description can be read back",
+        "Equivalent spellings of a timetable give the same times, and its description can be parsed back",
         arguments: [
             ("CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 0 3 * * *", "0 3 * * * CET-1CEST,M3.5.0,M10.5.0/3"),
             ("TZ=\"Etc/UTC\"\t@daily", "0 0 * * *"), ("0 0 * January-March Monday,tues", "0 0 * 1-3 1,2 UTC"),
@@ -112,7 +112,7 @@ struct TimetableTests {
         #expect(try tables.map { try Timetable($0.description) } == tables)
     }
 
-    @Test("Intervals count from 1970, and no moment is too far out")
+    @Test("Interval timetables count from 1970, and extreme intervals and moments do not overflow")
     func intervals() throws {
         #expect(try Timetable(every: .seconds(90)).next(afterMilliseconds: 90_000) == 180_000)
         #expect(try Timetable(every: .seconds(Int64.max)).next(afterMilliseconds: 0) == nil)
@@ -122,7 +122,7 @@ struct TimetableTests {
         }
     }
 
-    @Test("Damaged expressions, rules and files are refused or make sense")
+    @Test("Randomly damaged cron expressions, zone rules and zone files are refused or give consistent times")
     func damage() {
         var random = SeededRandom(seed: 15)
         func damaged(_ bytes: [UInt8], with others: [UInt8]) -> [UInt8] {

@@ -55,7 +55,7 @@ struct ChangingTypeTests {
         #expect(try map.value(Array(#"{"b":2}"#.utf8)).content == ["b": 2])
     }
 
-    @Test("An explicit null is nil, is invalid for a required field, and is how nil is written")
+    @Test("An explicit JSON null decodes as nil, is invalid for a required field, and nil survives a round trip")
     func nulls() throws {
         #expect(try Self.read(#"{"note":null}"#).note == nil)
         #expect(throws: (any Error).self) { try Self.read(#"{"rate":null}"#) }
@@ -164,7 +164,7 @@ struct ChangingTypeTests {
         #expect(throws: (any Error).self) { try coding.value(Array(#"{"a":"soon"}"#.utf8)) }
     }
 
-    @Test("A draft keeps the unknown fields of a key, unless the key is removed first")
+    @Test("A configuration draft keeps the unknown fields of a key, unless the key is removed first")
     func drafts() throws {
         var draft = ConfigurationDraft(content: [:])
         draft.values["host"] = Array(#"{"name":"a","weight":1,"zone":3}"#.utf8)

@@ -42,7 +42,7 @@ struct JSONTreeTests {
         return bytes
     }
 
-    @Test("Numbers keep their digits, escapes are resolved, and the first of two equal keys wins")
+    @Test("JSON numbers keep their digits, escapes are resolved, and the first of two equal keys wins")
     func spelling() {
         #expect(
             Self.rewritten(#" {"b": [123456789012345678901234567890, 0.10,], "\u0061": "\ud83d\ude00\/", "b": 1,} "#)
@@ -57,7 +57,8 @@ struct JSONTreeTests {
     func malformed(text: String) { #expect(Self.rewritten(text) == nil) }
 
     @Test(
-        "A byte order mark and UTF-16 are read", arguments: [String.Encoding.utf8, .utf16BigEndian, .utf16LittleEndian])
+        "JSON is read in UTF-8 and UTF-16, with or without a byte order mark",
+        arguments: [String.Encoding.utf8, .utf16BigEndian, .utf16LittleEndian])
     func encodings(encoding: String.Encoding) throws {
         for mark in ["", "\u{FEFF}"] {
             let data = try #require((mark + #"{"é":1}"#).data(using: encoding))
@@ -65,7 +66,7 @@ struct JSONTreeTests {
         }
     }
 
-    @Test("Nesting is accepted up to its limit and rejected beyond it")
+    @Test("JSON nesting is accepted up to its limit and rejected beyond it")
     func nesting() {
         func nested(_ depth: Int) -> String {
             String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
@@ -75,7 +76,7 @@ struct JSONTreeTests {
         #expect(Self.rewritten(nested(100_000)) == nil)
     }
 
-    @Test("Random trees survive a round trip, and whatever damaged text is accepted is JSON for Foundation too")
+    @Test("Random JSON trees survive a round trip, and damaged text is accepted only if Foundation accepts it too")
     func fuzzedTrees() {
         var random = SeededRandom(seed: 64)
         for _ in 0..<3_000 {
@@ -89,7 +90,7 @@ struct JSONTreeTests {
         }
     }
 
-    @Test("Merging random trees never traps, and an unchanged value stays as it was stored")
+    @Test("Merging random JSON trees never traps, and an unchanged value stays as it was stored")
     func fuzzedMerges() throws {
         var random = SeededRandom(seed: 65)
         for _ in 0..<2_000 {
@@ -157,13 +158,13 @@ struct JSONTreeTests {
         #expect(try Int32(1_000).configurationBytes() == [0, 0, 3, 0xE8])
     }
 
-    @Test("A C string is not mistaken for a marked integer", arguments: ["1000\0", "12345678\0"])
+    @Test("A NUL-terminated decimal string is refused as a binary integer", arguments: ["1000\0", "12345678\0"])
     func terminatedText(text: String) {
         #expect(throws: InvalidConfiguration.self) { try Int32(configurationBytes: Array(text.utf8)) }
         #expect(throws: InvalidConfiguration.self) { try Int64(configurationBytes: Array(text.utf8)) }
     }
 
-    @Test("Round numbers whose first byte is a digit are stored without a mark")
+    @Test("A binary integer gets a trailing marker byte only if it looks like decimal text")
     func roundNumbers() throws {
         #expect(try Int32(768 << 20).configurationBytes() == [0x30, 0, 0, 0])
         #expect(try Int32(825_241_648).configurationBytes() == Array("1000".utf8) + [0xFF])

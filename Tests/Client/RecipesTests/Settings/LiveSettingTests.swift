@@ -208,7 +208,7 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A set warns when a draft drops the fields of a stored value that does not decode")
+    @Test("A configuration set warns when a draft drops the fields of a stored value that does not decode")
     func draftLoss() async throws {
         try await Self.run { scene in
             let set = ConfigurationSet(scene.client, at: scene.path)
@@ -225,7 +225,7 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A live setting catches up on the next session, and stops when it is released")
+    @Test("A live setting catches up on the next session, and stops when it is no longer referenced")
     func sessions() async throws {
         try await Self.run { scene in
             let ensemble = try EnsembleClient(connectingTo: LiveServer.servers)

@@ -126,58 +126,59 @@ struct LiveConfigurationTests {
             #expect(!configuration.isConnected)
         }
     }
-}
 
-@Suite("Sequential ids", .onServer, .live)
-struct LiveSequentialIDsTests {
-    @Test(
-        "Concurrent tasks of several sessions draw distinct ids that increase within each task",
-        arguments: [
-            SequentialIDs.Form.sequentialNodes(), .sequentialNodes(kept: true), .blocks(of: 1), .blocks(of: 7),
-        ])
-    func unique(_ form: SequentialIDs.Form) async throws {
+    @Test("A value that fails validation is not published, and is rejected when another client publishes it")
+    func validation() async throws {
         try await Live.run { live in
-            let sources = [
-                SequentialIDs(try await live.connect(), at: live.path, form: form),
-                SequentialIDs(try await live.connect(), at: live.path, form: form),
-            ]
-            let numbers = try await withThrowingTaskGroup(of: [Int64].self) { group in
-                for task in 0..<8 {
-                    group.addTask {
-                        var drawn: [Int64] = []
-                        for _ in 0..<10 { drawn.append(try await sources[task % 2].next()) }
-                        return drawn
-                    }
-                }
-                var all: [[Int64]] = []
-                for try await drawn in group { all.append(drawn) }
-                return all
-            }
-            for drawn in numbers { #expect(zip(drawn, drawn.dropFirst()).allSatisfy { $0 < $1 }) }
-            #expect(Set(numbers.joined()).count == 80)
-            for source in sources { await source.waitUntilClean() }
-            let left = try await live.names(with: try await live.connect()).count
-            #expect(left == (form == .sequentialNodes(kept: true) ? 80 : 0))
+            let client = try await live.connect()
+            let strict = SharedConfiguration<Limits>(
+                client, at: live.path,
+                options: .init(validation: { if $0.rate < 0 { throw InvalidConfiguration("negative") } }))
+            try await strict.publish(Limits(rate: 1))
+            await #expect(throws: InvalidConfiguration("negative")) { try await strict.publish(Limits(rate: -1)) }
+            try await SharedConfiguration<Limits>(client, at: live.path).publish(Limits(rate: -2))
+            await #expect(throws: InvalidConfiguration("negative")) { try await strict.current() }
+            #expect(strict.lastKnownGood?.value.rate == 1)
+            var updates = strict.updates.makeAsyncIterator()
+            try await strict.publish(Limits(rate: 2))
+            #expect(try await updates.next()?.value.rate == 2)
         }
     }
 
-    @Test("Block ids fail instead of repeating when their counter is corrupt, exhausted, deleted or recreated")
-    func damaged() async throws {
+    @Test("A publisher learns which subscribers have applied a revision and which have refused it")
+    func answers() async throws {
         try await Live.run { live in
-            let client = try await live.connect()
-            let ids = SequentialIDs(client, at: live.path, form: .blocks(of: 1))
-            #expect(try await ids.next() == 0)
-            #expect(try await ids.next() == 1)
-            try await client.setData(at: live.path, to: [1, 2, 3])
-            await #expect(throws: ZooKeeperError(.dataInconsistency, path: live.path)) { try await ids.next() }
-            try await client.setData(at: live.path, to: CounterBlock.encode(.max))
-            await #expect(throws: ZooKeeperError(.sequenceExhausted, path: live.path)) { try await ids.next() }
-            try await client.delete(live.path)
-            await #expect(throws: ZooKeeperError(.dataInconsistency, path: live.path)) { try await ids.next() }
-            try await client.create(live.path, CounterBlock.encode(0))
-            await #expect(throws: ZooKeeperError(.dataInconsistency, path: live.path)) { try await ids.next() }
-            let wrong = SequentialIDs(client, at: live.path, form: .blocks(of: 0))
-            await #expect(throws: ZooKeeperError(.badArguments, path: live.path)) { try await wrong.next() }
+            let limits = SharedConfiguration<Limits>(try await live.connect(), at: live.path)
+            let first = try await limits.publish(Limits(rate: 1))
+            #expect(try await limits.acknowledgements().isEmpty)
+            let clients = [try await live.connect(), try await live.connect()]
+            let followers = clients.enumerated().map { number, client in
+                Task {
+                    try await SharedConfiguration<Limits>(client, at: live.path).follow(as: "s\(number)") { revision in
+                        if number == 1, revision.value.rate > 5 { throw InvalidConfiguration("too\nmuch") }
+                    }
+                }
+            }
+            let all = try await limits.answers(to: first, from: 2, timeout: .seconds(60))
+            #expect(all.map(\.subscriber) == ["s0", "s1"])
+            #expect(all.allSatisfy { $0.refusal == nil && $0.version == 0 && $0.zxid == first.zxid })
+            let second = try await limits.publish(Limits(rate: 6))
+            let answers = try await limits.answers(to: second, from: 2, timeout: .seconds(60))
+            #expect(answers.map(\.refusal) == [nil, "too much"])
+            #expect(try await limits.acknowledgements() == answers)
+            await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
+                try await limits.answers(to: second, from: 3, timeout: .milliseconds(1))
+            }
+            // Who goes takes what it said along.
+            followers[1].cancel()
+            try await followers[1].value
+            await clients[1].close()
+            #expect(try await limits.acknowledgements().map(\.subscriber) == ["s0"])
+            followers[0].cancel()
+            try await followers[0].value
+            await #expect(throws: ZooKeeperError(.badArguments, path: live.path)) {
+                try await limits.acknowledge(second, as: "a/b")
+            }
         }
     }
 }

@@ -141,4 +141,27 @@ struct LiveElectionTests {
             #expect(try await iterator.next() == .some(nil))
         }
     }
+
+    @Test("A first-come election has one leader, shows it to observers, and elects a waiter when it resigns")
+    func simple() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let election = MasterElection(client, at: live.path, order: .firstCome, identity: "one")
+            var leaders = election.leaders.makeAsyncIterator()
+            #expect(try await leaders.next() == .some(.none))
+            let term = try await election.campaign()
+            #expect(try await leaders.next()??.identity == "one")
+            #expect(try await election.tryCampaign() == nil)
+            #expect(try await election.candidates().map(\.token) == [term.token])
+            try await term.announce("uno")
+            #expect(try await leaders.next()??.identity == "uno")
+            let other = MasterElection(try await live.connect(), at: live.path, order: .firstCome, identity: "two")
+            let waiting = Task { try await other.campaign() }
+            await term.resign()
+            let next = try await waiting.value
+            #expect(next.token > term.token)
+            await next.resign()
+            #expect(try await election.leader() == nil)
+        }
+    }
 }

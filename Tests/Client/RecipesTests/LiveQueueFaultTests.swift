@@ -293,4 +293,28 @@ struct LiveQueueFaultTests {
             }
         }
     }
+
+    @Test("Undoing an abandoned take returns the item to the queue exactly once, even if the undo is repeated")
+    func givenBack() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let queue = DistributedQueue<String>(client, at: live.path)
+            try await queue.put(contentsOf: ["a", "b"])
+            let nodes = queue.core.nodes
+            let id = AttemptID(high: 1, low: 2)
+            let mark = QueueMark(path: nodes.marks + "/gone")
+            try await client.transaction([mark.write(id, acl: .open), .delete(nodes.items + "/qn-0000000000")])
+            #expect(try await queue.count() == 1)
+            let name = try #require(QueueItemName("qn-0000000000", ordering: .arrival))
+            let taken = QueueCandidate(name: name, data: Array("a".utf8), version: 0)
+            // The second time the mark is gone: the item has been given back.
+            for _ in 0..<2 {
+                queue.core.undo(id, mark, restoring: [taken])
+                await queue.waitUntilClean()
+                #expect(try await queue.count() == 2)
+            }
+            #expect(try await queue.take() == "b")
+            #expect(try await queue.take() == "a")
+        }
+    }
 }

@@ -280,51 +280,6 @@ struct LiveQueueTests {
         }
     }
 
-    @Test("A priority queue delivers the lowest priority number first, even if negative, and ties in arrival order")
-    func priorities() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            for layout in [QueueLayout.curator, .kazoo] {
-                let path = live.path + "/\(layout)"
-                let queue = PriorityQueue<String>(client, at: path, layout: layout)
-                let low: Int32 = layout == .curator ? -5 : 0
-                for (text, priority) in [("c", 7), ("a", low), ("d", 7), ("b", 3)] as [(String, Int32)] {
-                    try await queue.put(text, priority: priority)
-                }
-                #expect(try await queue.take() == "a")
-                // More urgent than what was seen before.
-                try await queue.put("a2", priority: low)
-                #expect(
-                    try await queue.list().map { String(decoding: $0.bytes, as: UTF8.self) } == ["a2", "b", "c", "d"])
-                for expected in ["a2", "b", "c", "d"] { #expect(try await queue.take() == expected) }
-            }
-            let kazoo = PriorityQueue<String>(client, at: live.path + "/kazoo", layout: .kazoo)
-            await #expect(throws: ZooKeeperError(.badArguments, path: live.path + "/kazoo")) {
-                try await kazoo.put("x", priority: -1)
-            }
-        }
-    }
-
-    @Test("A delay queue delivers no item before it is due, and a waiting consumer gets it when it is due")
-    func delays() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let queue = DelayQueue<String>(client, at: live.path)
-            try await queue.put("never", after: .seconds(1 << 40))
-            #expect(try await queue.tryTake() == nil)
-            let waiting = Task { try await queue.take() }
-            try await Live.waitUntil(1, contendAt: live.path + "-state/takers", with: client)
-            try await queue.put("now", after: .zero)
-            #expect(try await waiting.value == "now")
-            let begin = ContinuousClock.now
-            try await queue.put("soon", after: .milliseconds(60))
-            #expect(try await queue.take() == "soon")
-            // Wall clocks count in whole milliseconds.
-            #expect(ContinuousClock.now - begin >= .milliseconds(59))
-            #expect(try await queue.count() == 1)
-        }
-    }
-
     @Test("A queue takes items of all layouts in sequence order, and splits a Curator envelope of several items")
     func otherLayouts() async throws {
         try await Live.run { live in

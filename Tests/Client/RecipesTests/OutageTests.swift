@@ -132,48 +132,4 @@ struct OutageTests {
             }
         }
     }
-
-    @Test("withSessions reruns its body on a new session after an expiry, until the body returns or throws")
-    func sessions() async throws {
-        try await Live.run { live in
-            let seen = Shared<Set<SessionID>>([])
-            let count = try await withSessions(connectedTo: LiveServer.servers) { client in
-                let count = seen.change { sessions in
-                    sessions.insert(client.sessionID)
-                    return sessions.count
-                }
-                guard count < 3 else { return count }
-                try await Live.expire(client)
-                while true { _ = try await client.exists("/") }
-            }
-            #expect(count == 3)
-            await #expect(throws: InvalidQueueItem("wrong")) {
-                try await withSessions(connectedTo: LiveServer.servers) { _ in throw InvalidQueueItem("wrong") }
-            }
-        }
-    }
-
-    @Test("Undoing an abandoned take returns the item to the queue exactly once, even if the undo is repeated")
-    func givenBack() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let queue = DistributedQueue<String>(client, at: live.path)
-            try await queue.put(contentsOf: ["a", "b"])
-            let nodes = queue.core.nodes
-            let id = AttemptID(high: 1, low: 2)
-            let mark = QueueMark(path: nodes.marks + "/gone")
-            try await client.transaction([mark.write(id, acl: .open), .delete(nodes.items + "/qn-0000000000")])
-            #expect(try await queue.count() == 1)
-            let name = try #require(QueueItemName("qn-0000000000", ordering: .arrival))
-            let taken = QueueCandidate(name: name, data: Array("a".utf8), version: 0)
-            // The second time the mark is gone: the item has been given back.
-            for _ in 0..<2 {
-                queue.core.undo(id, mark, restoring: [taken])
-                await queue.waitUntilClean()
-                #expect(try await queue.count() == 2)
-            }
-            #expect(try await queue.take() == "b")
-            #expect(try await queue.take() == "a")
-        }
-    }
 }

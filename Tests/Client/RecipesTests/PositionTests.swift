@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
@@ -41,6 +42,41 @@ struct PositionTests {
             await waiters[2].heard.until { $0.last == [2, 3] }
             await holder.release()
             for waiter in waiters.dropFirst() { try await waiter.task.value }
+        }
+    }
+
+    @Test("A lock waiter is told its position when it joins, and again as contenders ahead of it leave")
+    func position() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let first = try await DistributedLock(client, at: live.path).acquire()
+            let second = Task { [other = try await live.connect()] in
+                try await DistributedLock(other, at: live.path).acquire()
+            }
+            try await Live.waitUntil(2, contendAt: live.path, with: client)
+            let seen = Shared<[QueuePosition]>([])
+            let (queued, moved) = (OneShot<Void>(), OneShot<Void>())
+            let report = PositionReport(every: .milliseconds(5)) { position in
+                seen.change { $0.append(position) }
+                if position.ahead == 2 { queued.fire(()) }
+                if position.ahead == 1 { moved.fire(()) }
+            }
+            let third = Task { [other = try await live.connect()] in
+                try await DistributedLock(other, at: live.path).acquire(.never, report: report)
+            }
+            try await queued.wait()
+            // Nothing wakes the third one when the first goes: it looks by itself.
+            await first.release()
+            try await moved.wait()
+            await (try await second.value).release()
+            await (try await third.value).release()
+            #expect(seen.value.map(\.ahead) == [2, 1, 0])
+            #expect(seen.value.map(\.total) == [3, 2, 1])
+            let alone = Shared<[Int]>([])
+            try await DistributedLock(client, at: live.path).withLock(
+                onPosition: { position in alone.change { $0.append(position.ahead) } }
+            ) { _ in }
+            #expect(alone.value == [0])
         }
     }
 }

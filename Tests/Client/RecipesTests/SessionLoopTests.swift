@@ -63,4 +63,24 @@ struct SessionLoopTests {
             #expect(sessions.map { $0 == earlier.sessionID } == [true, false])
         }
     }
+
+    @Test("withSessions reruns its body on a new session after an expiry, until the body returns or throws")
+    func sessions() async throws {
+        try await Live.run { live in
+            let seen = Shared<Set<SessionID>>([])
+            let count = try await withSessions(connectedTo: LiveServer.servers) { client in
+                let count = seen.change { sessions in
+                    sessions.insert(client.sessionID)
+                    return sessions.count
+                }
+                guard count < 3 else { return count }
+                try await Live.expire(client)
+                while true { _ = try await client.exists("/") }
+            }
+            #expect(count == 3)
+            await #expect(throws: InvalidQueueItem("wrong")) {
+                try await withSessions(connectedTo: LiveServer.servers) { _ in throw InvalidQueueItem("wrong") }
+            }
+        }
+    }
 }

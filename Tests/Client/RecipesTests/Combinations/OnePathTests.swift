@@ -180,4 +180,46 @@ struct OnePathTests {
             #expect(await refusal { _ = try await lock.acquire() }?.path == "k")
         }
     }
+
+    @Test("A command channel and worker slots leave a child in their container node, so that it is not removed")
+    func containers() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            try await client.ensurePath(live.path)
+            let paths = ["/channel", "/slots"].map { live.path + $0 }
+            for path in paths { try await client.create(path, [], mode: .container) }
+            let channel = CommandChannel(client, at: paths[0])
+            try await channel.withdraw(try await channel.publish("a"))
+            try await WorkerSlots(client, at: paths[1], count: 1).withSlot { _ in }
+            for path in paths {
+                await #expect(throws: ZooKeeperError(.notEmpty, path: path)) { try await client.delete(path) }
+            }
+        }
+    }
+
+    @Test(
+        "Groups, boards, channels, partitioners and services refuse a name that is not a valid node name",
+        arguments: ["eu/7", "", ".", "..", "a\u{0}"])
+    func names(_ name: String) async throws {
+        try await Live.run { live in
+            let (client, path) = (try await live.connect(), live.path)
+            let services = Services<[String: String]>(client, at: path)
+            let calls: [() async throws -> Void] = [
+                { _ = try await Group(client, at: path).join(as: name) },
+                { _ = try await ProgressBoard(client, at: path).start(name) },
+                { try await CommandChannel(client, at: path).run(as: name) { _ in CommandOutcome() } },
+                { try await CommandChannel(client, at: path).forget(name) },
+                { try await Partitioner(client, at: path, member: name, shares: ["a"]).run { _ in } },
+                { try await Partitioner(client, at: path, member: "a", shares: [name]).run { _ in } },
+                { _ = try await Partitioner(client, at: path, member: "a", shares: ["a"]).holders(of: name) },
+                { _ = try await services.register(ServiceInstance(service: name, address: "a")) },
+                { _ = try await services.instances(of: name) },
+            ]
+            for (number, call) in calls.enumerated() {
+                let error = await #expect(throws: ZooKeeperError.self) { try await call() }
+                #expect(error?.code == .badArguments, "call \(number)")
+            }
+            #expect(try await client.exists(path) == nil)
+        }
+    }
 }

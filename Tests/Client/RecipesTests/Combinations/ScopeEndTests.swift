@@ -245,4 +245,22 @@ struct ScopeEndTests {
             #expect(client.state == .closed && beats < 1_000)
         }
     }
+
+    @Test("A task started in a lock's body does not inherit the hold once that scope has ended")
+    func followUp() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let (released, signal) = AsyncStream<Void>.makeStream()
+            let successor = try await DistributedLock(client, at: live.path + "/a").withLock { _ in
+                Task {
+                    for await _ in released {}
+                    return try await DistributedLock(client, at: live.path + "/b").withLock { _ in
+                        TaskHolds.current.count
+                    }
+                }
+            }
+            signal.finish()
+            #expect(try await successor.value == 1)
+        }
+    }
 }

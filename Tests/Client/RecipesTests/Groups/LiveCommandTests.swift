@@ -285,6 +285,19 @@ struct LiveCommandTests {
             #expect(try await channel.clients().map(\.name) == ["late"])
         }
     }
+
+    @Test("Withdrawing a command whose node cannot be deleted throws notEmpty instead of retrying forever")
+    func stuckCommand() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let channel = CommandChannel(client, at: live.path)
+            let number = try await channel.publish("a")
+            let name = try #require(try await channel.commands().first).text
+            try await client.ensurePath(live.path + "/commands/\(name)/client/below")
+            let error = await #expect(throws: ZooKeeperError.self) { try await channel.withdraw(number) }
+            #expect(error?.code == .notEmpty)
+        }
+    }
 }
 
 extension StepTrigger {

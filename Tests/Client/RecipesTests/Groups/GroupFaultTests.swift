@@ -1,0 +1,111 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import TestFixtures
+import TestLanes
+import Testing
+
+@testable import Recipes
+
+@Suite("Groups, interrupted", .onServer, .live)
+struct InterruptedGroupTests {
+    @Test("A join that is cancelled at any step leaves no member behind")
+    func cancelled() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            var cancelledRuns = 0
+            for step in 1... {
+                let group = Group(client, at: live.path)
+                let task = OneShot<Task<Void, any Error>>()
+                let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
+                let attempt = Task {
+                    do {
+                        let membership = try await trigger.observe { try await group.join(as: "a") }
+                        await membership.leave()
+                    } catch let error as ZooKeeperError where error.code == .cancelled {
+                        // The other way out is a membership of the last moment.
+                    }
+                }
+                task.fire(attempt)
+                try await attempt.value
+                await group.waitUntilClean()
+                #expect(try await group.members().isEmpty, "cancelled at step \(step)")
+                guard trigger.hasFired else { break }
+                cancelledRuns += 1
+            }
+            #expect(cancelledRuns >= 2)
+        }
+    }
+
+    @Test("A session expiry at any step of a join ends the attempt or the membership, and leaves no member")
+    func expired() async throws {
+        try await Live.run { live in
+            let watching = Group(try await live.connect(), at: live.path)
+            for step in 1... {
+                let client = try await live.connect()
+                let group = Group(client, at: live.path)
+                let trigger = StepTrigger(at: step) {
+                    do { try await Live.expire(client) } catch { Issue.record(error) }
+                }
+                do {
+                    let membership = try await trigger.observe { try await group.join(as: "a") }
+                    if trigger.hasFired {
+                        async let poked: Void = Live.poke(client)
+                        #expect(try await membership.lost() == .sessionOver, "expired at step \(step)")
+                        await poked
+                    } else {
+                        await membership.leave()
+                    }
+                } catch let error as ZooKeeperError {
+                    #expect(error.isSessionOver && trigger.hasFired, "expired at step \(step): \(error)")
+                }
+                await group.waitUntilClean()
+                #expect(try await watching.members().isEmpty, "expired at step \(step)")
+                guard trigger.hasFired else { break }
+            }
+        }
+    }
+
+    @Test(
+        "A join creates exactly one member when the connection fails at any step",
+        arguments: LostConnectionTests.Fault.allCases)
+    func lostConnection(_ fault: LostConnectionTests.Fault) async throws {
+        try await Live.run { live in
+            let (client, relay) = try await LostConnectionTests.relayed(live)
+            defer { relay.stop() }
+            let watching = Group(try await live.connect(), at: live.path)
+            for step in 1... {
+                let group = Group(client, at: live.path)
+                let trigger = StepTrigger(at: step) {
+                    fault == .droppedConnection ? relay.drop() : relay.loseNextAnswer()
+                }
+                let membership = try await trigger.observe { try await group.join(as: "a") }
+                #expect(try await watching.members().map(\.session) == [client.sessionID], "step \(step)")
+                await membership.leave()
+                await group.waitUntilClean()
+                #expect(try await watching.members().isEmpty, "step \(step)")
+                guard trigger.hasFired else { break }
+            }
+        }
+    }
+
+    @Test("A group's subscriber misses no member when its connection is dropped repeatedly")
+    func follower() async throws {
+        try await Live.run { live in
+            let (client, relay) = try await LostConnectionTests.relayed(live)
+            defer { relay.stop() }
+            let group = Group(try await live.connect(), at: live.path)
+            var changes = Group(client, at: live.path).changes.makeAsyncIterator()
+            _ = try await changes.next()
+            var members: [Membership] = []
+            for number in 0..<5 {
+                relay.drop()
+                members.append(try await group.join(as: "m\(number)"))
+                try await LiveGroupTests.follow(&changes, until: (0...number).map { "m\($0)" })
+            }
+            relay.drop()
+            for member in members { await member.leave() }
+            try await LiveGroupTests.follow(&changes, until: [])
+        }
+    }
+}

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Backup files of configurations", .onServer, .live)
 struct ConfigurationBackupTests {
-    typealias Limits = LiveConfigurationTests.Limits
+    typealias Limits = SharedConfigurationTests.Limits
 
     @Test("A configuration starts from its backup file until a newer revision arrives, and reports an unusable file")
     func backup() async throws {

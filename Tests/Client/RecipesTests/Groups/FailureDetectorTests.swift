@@ -5,9 +5,9 @@ import Testing
 @testable import Recipes
 
 @Suite("Judging heartbeats")
-struct HeartbeatJudgeTests {
+struct FailureDetectorTests {
     static func member(_ name: String, _ version: Int32, czxid: Int64 = 1) -> GroupMember {
-        GroupMember(name: name, node: Say.node("", czxid: czxid, version: version, mtime: Int64(version) * 100))
+        GroupMember(name: name, node: SampleNodes.node("", czxid: czxid, version: version, mtime: Int64(version) * 100))
     }
 
     static func words(_ changes: [MemberHealth]) -> [String] { changes.map { "\($0.name) \($0.condition)" } }

@@ -8,7 +8,7 @@ import Testing
 @testable import Recipes
 
 @Suite("Groups, interrupted", .onServer, .live)
-struct InterruptedGroupTests {
+struct GroupFaultTests {
     @Test("A join that is cancelled at any step leaves no member behind")
     func cancelled() async throws {
         try await Live.run { live in
@@ -101,11 +101,11 @@ struct InterruptedGroupTests {
             for number in 0..<5 {
                 relay.drop()
                 members.append(try await group.join(as: "m\(number)"))
-                try await LiveGroupTests.follow(&changes, until: (0...number).map { "m\($0)" })
+                try await GroupTests.follow(&changes, until: (0...number).map { "m\($0)" })
             }
             relay.drop()
             for member in members { await member.leave() }
-            try await LiveGroupTests.follow(&changes, until: [])
+            try await GroupTests.follow(&changes, until: [])
         }
     }
 }

@@ -12,7 +12,7 @@ struct RosterTests {
     static func told() -> Roster {
         var roster = Roster(of: "/g")
         roster.listed(["b", "a"])
-        roster.read([Say.node("1"), Say.node("2")], of: ["a", "b"])
+        roster.read([SampleNodes.node("1"), SampleNodes.node("2")], of: ["a", "b"])
         _ = roster.change()
         return roster
     }
@@ -27,7 +27,7 @@ struct RosterTests {
         var roster = Roster(of: "/g")
         roster.listed(["b", "a"])
         #expect(!roster.needsListing && roster.unread == ["a", "b"])
-        roster.read([Say.node("1"), Say.node("2")], of: ["a", "b"])
+        roster.read([SampleNodes.node("1"), SampleNodes.node("2")], of: ["a", "b"])
         let told = roster.change()
         let change = try #require(told)
         #expect(Self.names(change.members) == ["a", "b"] && Self.names(change.joined) == ["a", "b"])
@@ -41,7 +41,7 @@ struct RosterTests {
         #expect(roster.needsListing)
         roster.listed(["b", "c"])
         #expect(roster.unread == ["b", "c"])
-        roster.read([Say.node("two", version: 1), Say.node("3", czxid: 9)], of: ["b", "c"])
+        roster.read([SampleNodes.node("two", version: 1), SampleNodes.node("3", czxid: 9)], of: ["b", "c"])
         let told = roster.change()
         let change = try #require(told)
         #expect(Self.names(change.members) == ["b", "c"] && Self.names(change.joined) == ["c"])
@@ -53,7 +53,7 @@ struct RosterTests {
         var roster = Self.told()
         roster.changed("/g/a")
         #expect(!roster.needsListing && roster.unread == ["a"])
-        roster.read([Say.node("1", czxid: 8)], of: ["a"])
+        roster.read([SampleNodes.node("1", czxid: 8)], of: ["a"])
         let told = roster.change()
         let change = try #require(told)
         #expect(Self.names(change.joined) == ["a"] && Self.names(change.left) == ["a"])
@@ -64,7 +64,7 @@ struct RosterTests {
     func beat() {
         var roster = Self.told()
         roster.changed("/g/a")
-        roster.read([Say.node("1", version: 5)], of: ["a"])
+        roster.read([SampleNodes.node("1", version: 5)], of: ["a"])
         let change = roster.change()
         #expect(change == nil)
     }
@@ -73,7 +73,7 @@ struct RosterTests {
     func goneInBetween() {
         var roster = Roster(of: "/g")
         roster.listed(["a", "b"])
-        roster.read([nil, Say.node("2")], of: ["a", "b"])
+        roster.read([nil, SampleNodes.node("2")], of: ["a", "b"])
         #expect(roster.unread.isEmpty)
         let change = roster.change()
         #expect(change.map { Self.names($0.members) } == ["b"])
@@ -86,7 +86,7 @@ struct RosterTests {
         #expect(roster.needsListing)
         roster.listed(["a", "b"])
         #expect(roster.unread == ["a", "b"])
-        roster.read([Say.node("1"), Say.node("2")], of: ["a", "b"])
+        roster.read([SampleNodes.node("1"), SampleNodes.node("2")], of: ["a", "b"])
         let change = roster.change()
         #expect(change == nil)
     }

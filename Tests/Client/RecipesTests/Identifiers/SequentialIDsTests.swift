@@ -7,7 +7,7 @@ import Testing
 @testable import Recipes
 
 @Suite("Sequential ids", .onServer, .live)
-struct LiveSequentialIDsTests {
+struct SequentialIDsTests {
     @Test(
         "Concurrent tasks of several sessions draw distinct ids that increase within each task",
         arguments: [

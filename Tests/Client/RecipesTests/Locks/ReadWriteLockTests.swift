@@ -7,7 +7,7 @@ import Testing
 @testable import Recipes
 
 @Suite("Read/write lock", .onServer, .live)
-struct LiveReadWriteLockTests {
+struct ReadWriteLockTests {
     @Test("Readers share a read-write lock, and a writer excludes both readers and writers")
     func sharing() async throws {
         try await Live.run { live in

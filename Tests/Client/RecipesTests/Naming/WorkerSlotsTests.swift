@@ -8,7 +8,7 @@ import Testing
 @testable import Recipes
 
 @Suite("Worker slots", .onServer, .live)
-struct LiveWorkerSlotsTests {
+struct WorkerSlotsTests {
     @Test("Workers get the lowest free slot numbers, and a released number is reused")
     func lowest() async throws {
         try await Live.run { live in

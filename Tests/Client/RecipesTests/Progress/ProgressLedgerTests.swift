@@ -10,7 +10,7 @@ struct ProgressLedgerTests {
         _ name: String, _ report: ProgressReport, at milliseconds: Int64 = 0, czxid: Int64 = 1
     ) throws -> GroupMember {
         let text = String(decoding: try report.configurationBytes(), as: UTF8.self)
-        return GroupMember(name: name, node: Say.node(text, czxid: czxid, mtime: milliseconds))
+        return GroupMember(name: name, node: SampleNodes.node(text, czxid: czxid, mtime: milliseconds))
     }
 
     static func change(
@@ -71,7 +71,7 @@ struct ProgressLedgerTests {
     @Test("An undecodable progress report is counted as invalid and left out, and the sums do not overflow")
     func strange() throws {
         var ledger = ProgressLedger()
-        let junk = GroupMember(name: "junk", node: Say.node("?"))
+        let junk = GroupMember(name: "junk", node: SampleNodes.node("?"))
         let huge = ProgressReport(done: .max, total: .max)
         let summary = ledger.take(
             Self.change(joined: [junk, try Self.worker("a", huge), try Self.worker("b", huge)]))

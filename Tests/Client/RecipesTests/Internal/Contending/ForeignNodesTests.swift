@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-struct StrangerTests {
+struct ForeignNodesTests {
     @Test("A numbered child that is deleted and recreated as a persistent node is not mistaken for a contender")
     func madeAgain() {
         let names = ["0000000001"]

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Ordinary values", .live, .onServer)
+@Suite("Codable and Date values in recipes", .live, .onServer)
 struct CodableValueTests {
     private struct Plain: Codable, Equatable {
         let b: Int

@@ -2,8 +2,9 @@ import Foundation
 import Recipes
 import Testing
 
-/// What `import Recipes` brings, in a file that imports Foundation too: it compiles, so no name is that of something else.
-@Suite("Names")
+/// Names every type that `import Recipes` exports in a file that also imports Foundation. An ambiguous name would not
+/// compile.
+@Suite("The type names that Recipes exports")
 struct ExportedNamesTests {
     static let types: [Any.Type] = [
         ACL.self, ClientCall.self, ClientEvent.self, (any ClientInstruments).self, EventLevel.self,

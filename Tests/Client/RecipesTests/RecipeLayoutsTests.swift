@@ -3,7 +3,8 @@ import Testing
 
 @testable import Recipes
 
-@Suite struct RecipeLayoutsTests {
+@Suite("Recognising recipes from their nodes")
+struct RecipeLayoutsTests {
     private func kind(_ prefix: String, isEphemeral: Bool) -> RecipeKind? {
         RecipeKind(child: Array((prefix + "0000000007").utf8)[...], of: [], isEphemeral: isEphemeral) { [] }
     }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Agreements on a server", .onServer, .live)
+@Suite("Agreements", .onServer, .live)
 struct AgreementTests {
     /// Notes its steps.
     private struct Party: AgreementParticipant {

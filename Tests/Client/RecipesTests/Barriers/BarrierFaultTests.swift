@@ -7,8 +7,8 @@ import Testing
 
 @testable import Recipes
 
-/// What goes wrong at any suspension point of a barrier.
-@Suite("Barriers, interrupted", .onServer, .live)
+/// Injects a fault at each suspension point of a barrier call in turn.
+@Suite("Barriers under cancellation, lost connections and expired sessions", .onServer, .live)
 struct BarrierFaultTests {
     enum Form: CaseIterable, Sendable { case double, doubleBreaking, count, countBreaking, latch, gate }
 

@@ -4,8 +4,8 @@ import Testing
 
 @testable import Recipes
 
-/// What members of barriers make of what they see.
-@Suite("Parts of barriers")
+/// The conclusions that a barrier's members draw from the listings and values that they read.
+@Suite("The logic of barriers, without a server")
 struct BarrierLogicTests {
     private func children(_ names: [String], czxid: Int64 = 1, cversion: Int32) -> Children {
         Children(

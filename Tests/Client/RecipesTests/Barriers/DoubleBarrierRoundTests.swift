@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-/// A round of a double barrier that has failed says nothing of the next.
+/// A failed round of a double barrier must not affect the next round.
 @Suite("Rounds of a double barrier", .onServer, .live)
 struct DoubleBarrierRoundTests {
     enum Failure: CaseIterable, Sendable { case bodiesThrow, sessionEnds, leftByOtherLibrary }

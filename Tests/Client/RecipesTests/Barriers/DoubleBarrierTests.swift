@@ -7,8 +7,7 @@ import Testing
 
 @testable import Recipes
 
-/// Gates, barriers and latches against a server.
-@Suite("Barriers", .onServer, .live)
+@Suite("Double barriers", .onServer, .live)
 struct DoubleBarrierTests {
     @Test("Ending a double barrier's round increments the version of an empty node, and leaves other data untouched")
     func roundsAreCounted() async throws {

@@ -5,7 +5,7 @@ import ConclaveSystem
 @testable import Recipes
 
 extension ZooKeeperClient {
-    /// Waits until a barrier has so many members, or somebody says that it is not worth waiting any more.
+    /// Waits until a barrier has exactly `count` members, or until `reached` has fired.
     func waitForMembers(_ count: Int, of path: String, unless reached: OneShot<Void>? = nil) async throws {
         while reached?.value == nil {
             do {

@@ -4,8 +4,8 @@ import Testing
 
 @testable import Recipes
 
-/// What caches decide, as conversations.
-@Suite("Caches, the machine")
+/// Feeds events to a cache's state machine and checks the actions that it returns.
+@Suite("The state machine of caches")
 struct CacheMachineTests {
     typealias Machine = CacheMachine
     typealias Read = CacheMachine.Read

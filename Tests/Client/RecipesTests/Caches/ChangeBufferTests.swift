@@ -4,8 +4,8 @@ import Testing
 
 @testable import Recipes
 
-/// What a slow reader is told.
-@Suite("Caches, changes that wait")
+/// The changes that a slow consumer of a cache receives.
+@Suite("The buffer of unread cache changes")
 struct ChangeBufferTests {
     static let one = CacheMachineTests.cached("/a", "1", zxid: 1)
     static let two = CacheMachineTests.cached("/a", "2", zxid: 2)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Command channels, live", .onServer, .live)
+@Suite("Command channels", .onServer, .live)
 struct CommandChannelTests {
     /// A client that notes what it is given.
     static func start(

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What an earlier session or ensemble has left is not believed", .onServer, .live)
+@Suite("Configuration across lost sessions and rebuilt ensembles", .onServer, .live)
 struct ConfigurationFailoverTests {
     @Test(
         "Configuration subscribers and caches adopt the values of a rebuilt ensemble whose zxids are not higher",

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Configuration with history, backup, answers and several keys", .onServer, .live)
+@Suite("The history of a configuration", .onServer, .live)
 struct ConfigurationHistoryTests {
     struct Limits: Codable, ConfigurationValue, Equatable {
         var rate: Int

@@ -5,8 +5,7 @@ import Testing
 
 @testable import Recipes
 
-/// What counters and configurations decide without a server.
-@Suite("Parts of counters and configurations")
+@Suite("Version names and history writes of a configuration")
 struct RevisionWriteTests {
     @Test("Version node names sort in version order, even after the version wraps past Int32.max")
     func versionNames() {

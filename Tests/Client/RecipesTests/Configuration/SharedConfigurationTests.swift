@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Configuration", .onServer, .live)
+@Suite("Shared configuration", .onServer, .live)
 struct SharedConfigurationTests {
     struct Limits: Codable, ConfigurationValue, Equatable {
         var rate: Int

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Counters and shared values", .onServer, .live)
+@Suite("Shared counters", .onServer, .live)
 struct SharedCounterTests {
     @Test("Concurrent additions to a counter each count once and return their own before and after values")
     func additions() async throws {

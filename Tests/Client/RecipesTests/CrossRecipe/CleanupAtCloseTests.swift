@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Closing a client that owes a repair", .onServer, .live)
+@Suite("Cleanup that is pending when a client closes", .onServer, .live)
 struct CleanupAtCloseTests {
     /// Starts a take, and returns when the server has removed the item. The relay swallows the answer.
     private static func takeUnanswered(

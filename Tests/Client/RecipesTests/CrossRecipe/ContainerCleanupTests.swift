@@ -5,7 +5,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What was acknowledged stays, whatever lies below it", .live)
+@Suite("Stored state and the removal of empty containers", .live)
 struct ContainerCleanupTests {
     /// A recipe that keeps state in the node `/state`.
     enum Keeper: CaseIterable, Sendable {

@@ -7,8 +7,8 @@ import Testing
 
 @testable import Recipes
 
-/// One client over several sessions: what goes on, what is lost.
-@Suite("A client for the life of a process", .onServer, .live)
+/// Checks what continues and what is lost when an `EnsembleClient` replaces its session.
+@Suite("EnsembleClient and recipes across sessions", .onServer, .live)
 struct EnsembleClientTests {
     private static func run(_ body: @Sendable (Live, EnsembleClient) async throws -> Void) async throws {
         try await Live.run { live in

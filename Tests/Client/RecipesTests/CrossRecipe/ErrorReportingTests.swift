@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Errors that leaders and holders do not throw", .onServer, .live)
+@Suite("Errors that leaders and holders report instead of throwing", .onServer, .live)
 struct ErrorReportingTests {
     private struct BillingFailure: Error {}
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Graceful ends", .live, .onServer)
+@Suite("Graceful shutdown of long-running recipes", .live, .onServer)
 struct GracefulShutdownTests {
     private struct Failure: Error {}
 

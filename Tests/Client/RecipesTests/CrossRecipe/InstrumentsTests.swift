@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-/// What instruments hear of recipes.
+/// The events that recipes report to a client's instruments.
 @Suite("Recipes and instruments", .onServer, .live)
 struct InstrumentsTests {
     private static func run(_ body: @Sendable (Live, ZooKeeperClient, ClientRecorder) async throws -> Void) async throws

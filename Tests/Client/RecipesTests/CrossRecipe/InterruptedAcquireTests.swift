@@ -7,9 +7,8 @@ import Testing
 
 @testable import Recipes
 
-/// S7 and S9 the hard way: something goes wrong at the first suspension point of an acquire, then at the second, and so
-/// on.
-@Suite("Interrupted at every suspension point", .onServer, .live)
+/// Checks the guarantees S7 and S9 by injecting a fault at each suspension point of an acquire in turn.
+@Suite("Acquires that are interrupted at every suspension point", .onServer, .live)
 struct InterruptedAcquireTests {
     @Test(
         "S7: an acquire that is cancelled at any step leaves no node, and the next contender succeeds",

@@ -7,8 +7,8 @@ import Testing
 
 @testable import Recipes
 
-/// Connections fail, sessions live: nobody loses a place in the queue or a hold, and nothing is made twice.
-@Suite("Lost connections", .onServer, .live)
+/// The connection fails while the session survives. No contender may lose its place or its hold, or create two nodes.
+@Suite("Locks, semaphores and elections with lost connections", .onServer, .live)
 struct LostConnectionTests {
     enum Fault: CaseIterable, Sendable { case droppedConnection, lostAnswer }
 

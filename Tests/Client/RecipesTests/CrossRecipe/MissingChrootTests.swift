@@ -6,8 +6,8 @@ import Testing
 
 @testable import Recipes
 
-/// The path of a connect string that does not exist yet is made like every other parent.
-@Suite("A chroot that does not exist", .onServer, .live)
+/// Recipes create a missing chroot like any other parent node.
+@Suite("Recipes below a chroot that does not exist", .onServer, .live)
 struct MissingChrootTests {
     static let uses: [(String, @Sendable (ZooKeeperClient) async throws -> Void)] = [
         ("lock", { try await DistributedLock($0, at: "/a").withLock { _ in } }),

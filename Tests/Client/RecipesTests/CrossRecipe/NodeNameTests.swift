@@ -8,11 +8,11 @@ import Testing
 
 @testable import Recipes
 
-/// One letter, or a letter and an accent: Swift's texts are equal, the nodes are two.
+/// Two Unicode spellings of one name. Swift's strings compare equal, but they name different nodes.
 private let composed = "Jos\u{e9}"
 private let decomposed = "Jose\u{301}"
 
-@Suite("Names are bytes")
+@Suite("Node names are compared as bytes")
 struct NodeNameTests {
     @Test("Node names that differ only in Unicode normalization are distinct keys, and sort by their bytes")
     func keys() {
@@ -63,7 +63,7 @@ struct NodeNameTests {
     }
 }
 
-@Suite("Names are bytes, on a server", .onServer, .live)
+@Suite("Node names are compared as bytes, on a server", .onServer, .live)
 struct LiveNodeNameTests {
     @Test("Locks whose names differ only in Unicode normalization can be held at the same time")
     func locks() async throws {

@@ -7,7 +7,7 @@ import Testing
 @testable import Recipes
 
 /// No server can be reached: tries fail at once, releases return at once, deadlines end every wait.
-@Suite("While no server is there", .onServer, .live)
+@Suite("Recipes while no server is reachable", .onServer, .live)
 struct OutageTests {
     /// Somebody whose servers have just gone away, for good or until the relay lets it through again.
     private static func cutOff(

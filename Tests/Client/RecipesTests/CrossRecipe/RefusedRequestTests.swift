@@ -6,8 +6,8 @@ import Testing
 
 @testable import Recipes
 
-/// What can never be done is asked for once: each request of each call is refused in turn, for good.
-@Suite("Refused for good", .onServer, .live)
+/// Refuses each request of each call in turn, permanently, and checks that the call does not keep retrying it.
+@Suite("Requests that the server permanently refuses", .onServer, .live)
 struct RefusedRequestTests {
     /// A call, and what another client has made for it before.
     struct Subject: Sendable, CustomTestStringConvertible {

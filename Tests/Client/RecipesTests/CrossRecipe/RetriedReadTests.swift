@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What is safe to repeat", .live, .onServer)
+@Suite("Retries of reads after a lost connection", .live, .onServer)
 struct RetriedReadTests {
     @Test("A read and a heartbeat are retried after a lost reply, but a publish throws connectionLoss")
     func repeated() async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Round trips", .onServer, .live)
+@Suite("Round trips of recipes", .onServer, .live)
 struct RoundTripTests {
     enum Contest: CaseIterable {
         case lock, election, read, write

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Recipes that meet at one path", .onServer, .live)
+@Suite("Recipes that share a path", .onServer, .live)
 struct SharedPathTests {
     private func refusal(_ call: () async throws -> Void) async -> ZooKeeperError? {
         await #expect(throws: ZooKeeperError.self) { try await call() }

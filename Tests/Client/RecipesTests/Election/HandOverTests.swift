@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Handing over and single services", .onServer, .live)
+@Suite("Hand-over of leadership", .onServer, .live)
 struct HandOverTests {
     /// A candidacy in a task of its own.
     static func candidate(_ live: Live, _ name: String) async throws -> Task<LeadershipTerm, any Error> {

@@ -9,7 +9,7 @@ import Testing
 
 /// Curator's `LeaderLatch` stalls for ever if the first event of its predecessor is no deletion.
 /// `Tests/Interop/run elections` makes the same calls beside the real one.
-@Suite("Elections beside a LeaderLatch", .onServer, .live)
+@Suite("Elections shared with Curator's LeaderLatch", .onServer, .live)
 struct LeaderLatchTests {
     /// Joins as a latch does, and returns the latch's node and its one watch.
     private static func joinAsLatch(_ live: Live, behind predecessor: String) async throws -> (

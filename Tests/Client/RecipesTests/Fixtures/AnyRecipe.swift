@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-/// What all lock-like recipes have in common, for tests that run on each of them.
+/// A common interface to the locks, semaphores and elections, for tests that run on each of them.
 struct AnyRecipe: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let acquire: @Sendable () async throws(ZooKeeperError) -> any AnyGrant

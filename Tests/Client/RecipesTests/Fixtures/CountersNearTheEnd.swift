@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveServer
 import Foundation
 
-/// A server on which some nodes have given out sequence numbers already. It starts from a snapshot in Apache's format.
+/// A server on which some nodes have already issued sequence numbers. It starts from a snapshot in Apache's format.
 enum CountersNearTheEnd {
     /// - Parameter nodes: paths, parents first, each with the number that its next child gets.
     static func run(

@@ -37,14 +37,14 @@ final class Live: Sendable {
         try result.get()
     }
 
-    /// The path of the test, made, to be put behind the servers: as in `host:port/path`.
+    /// Creates the test's path and returns it, for use as the chroot of a connect string.
     func chroot() async throws -> String {
         let client = try await connect()
         try await client.ensurePath(path)
         return path
     }
 
-    /// What is below the path of the test. Nothing without that node: a server removes an empty container within a minute.
+    /// Returns the children of the test's path, or none if the server has already removed that node as an empty container.
     func names(with client: ZooKeeperClient) async throws -> [String] {
         do {
             return try await client.children(of: path).names
@@ -95,7 +95,7 @@ final class Live: Sendable {
         }
     }
 
-    /// Returns when so many contenders are in the queue.
+    /// Waits until the path has exactly `count` contenders.
     static func waitUntil(_ count: Int, contendAt path: String, with client: ZooKeeperClient) async throws {
         while let change = try await changeUnless(count, contendAt: path, with: client) {
             _ = try await change.fired()
@@ -112,7 +112,7 @@ final class Live: Sendable {
     }
 }
 
-/// Something that tasks of a test share.
+/// A value that a test's tasks share under a mutex.
 final class Shared<Value: Sendable>: Sendable {
     private let state: Mutex<Value>
 
@@ -125,7 +125,7 @@ final class Shared<Value: Sendable>: Sendable {
     }
 }
 
-/// Calls something at one of the suspension points of the client.
+/// Runs an action at the client's nth step. Sending a request is one step, and receiving its reply is another.
 final class StepTrigger: Sendable {
     private let state = Mutex((count: 0, target: 0))
     private let action: @Sendable () async -> Void

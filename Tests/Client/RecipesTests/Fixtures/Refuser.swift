@@ -3,8 +3,8 @@ import ConclaveWire
 import Synchronization
 import WireFixtures
 
-/// Sits in a ``Relay`` and has one request of a client refused for good, and all others of its kind: the server gets
-/// something harmless in its place, and the client an error.
+/// Makes a ``Relay`` refuse one request of a client, and all later requests of the same kind. The server receives a
+/// harmless request instead, and the client receives an error.
 final class Refuser: Sendable {
     fileprivate struct State {
         var questions = FrameDecoder()
@@ -105,7 +105,7 @@ final class Refuser: Sendable {
 extension Refuser.State {
     fileprivate mutating func isRefused(_ request: ClientRequest) -> Bool {
         guard let place else { return false }
-        // Whoever lets go of a watch, or of everything, wants no answer.
+        // Watch maintenance and closing the session are not part of the call under test.
         switch request {
         case .removeWatches, .closeSession, .setWatches: return false
         default: break
@@ -118,7 +118,7 @@ extension Refuser.State {
         return true
     }
 
-    /// What makes two requests the same although ids and versions in them differ.
+    /// Describes a request without its ids and versions, so that a retry has the same description.
     private static func kind(of request: ClientRequest) -> String {
         func parent(_ path: NodePath) -> String { path.parent?.text ?? "/" }
         return switch request {

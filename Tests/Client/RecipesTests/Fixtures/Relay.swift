@@ -75,7 +75,7 @@ final class Relay: Sendable {
     // MARK: - Threads
 
     private func acceptAll() {
-        // Only here, and once: the number may be somebody else's a moment later.
+        // Close the listener only here and only once, because its descriptor may be reused at once.
         defer { close(listener) }
         while true {
             let client = accept(listener, nil, nil)

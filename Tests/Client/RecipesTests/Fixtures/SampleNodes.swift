@@ -3,7 +3,7 @@ import ConclaveCore
 
 @testable import Recipes
 
-/// Nodes as servers would show them.
+/// Builds node data and stats for tests that need no server.
 enum SampleNodes {
     static func node(_ text: String, czxid: Int64 = 1, version: Int32 = 0, mtime: Int64 = 0) -> NodeData {
         NodeData(data: Array(text.utf8), stat: stat(owner: 7, czxid: czxid, version: version, mtime: mtime))

@@ -2,7 +2,7 @@ import ConclaveClient
 import TestFixtures
 import Testing
 
-/// The requests and answers of some calls, in their order; those of the background are not among them.
+/// Records the requests and replies of observed calls in order. Requests of background tasks are not included.
 final class StepLog: Sendable {
     private let steps = Shared<[String]>([])
 
@@ -12,7 +12,7 @@ final class StepLog: Sendable {
         }
     }
 
-    /// How often requests were waited for: what is sent before the next answer travels together.
+    /// The number of waits for a reply. Requests that are sent before the next reply count as one round trip.
     var roundTrips: Int {
         let steps = steps.value
         return zip(steps, steps.dropFirst()).count { $0.hasPrefix("send") && $1.hasPrefix("answer") }
@@ -20,7 +20,7 @@ final class StepLog: Sendable {
 
     func count(_ prefix: String) -> Int { steps.value.count { $0.hasPrefix(prefix) } }
 
-    /// Returns when there are so many steps that begin so, and forgets all steps.
+    /// Waits until `count` steps begin with the prefix, and then clears the log.
     func settle(at count: Int, _ prefix: String, with client: ZooKeeperClient) async throws {
         while self.count(prefix) < count { try await client.sync() }
         steps.change { $0 = [] }

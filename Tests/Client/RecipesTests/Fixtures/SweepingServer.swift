@@ -31,7 +31,7 @@ struct SweepingServer {
         if let failure { throw failure }
     }
 
-    /// Returns when the servers have removed what they could: a deep chain of containers that is made now has gone.
+    /// Waits until the server has removed all empty containers, by creating a deep chain of them and watching it go.
     func untilSwept() async throws {
         await client.cleaner.waitUntilIdle()
         try await DistributedLock(other, at: "/sweep/a/b/c/d").withLock { _ in }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A number that is incremented in two steps with a suspension in between: wrong as soon as two do it at once.
+/// A counter that suspends between its read and its write, so that concurrent increments lose updates.
 final class UnprotectedCounter: Sendable {
     private let value = Atomic(0)
 

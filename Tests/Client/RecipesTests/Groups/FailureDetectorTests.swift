@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Judging heartbeats")
+@Suite("The failure detector of heartbeat monitors")
 struct FailureDetectorTests {
     static func member(_ name: String, _ version: Int32, czxid: Int64 = 1) -> GroupMember {
         GroupMember(name: name, node: SampleNodes.node("", czxid: czxid, version: version, mtime: Int64(version) * 100))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Groups, interrupted", .onServer, .live)
+@Suite("Groups under cancellation, lost connections and expired sessions", .onServer, .live)
 struct GroupFaultTests {
     @Test("A join that is cancelled at any step leaves no member behind")
     func cancelled() async throws {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Groups, live", .onServer, .live)
+@Suite("Groups", .onServer, .live)
 struct GroupTests {
     /// Follows until the members have these names and returns the last change.
     @discardableResult

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Heartbeats, live", .onServer, .live)
+@Suite("Heartbeat monitors", .onServer, .live)
 struct HeartbeatMonitorTests {
     /// The next report in which this member's condition has changed.
     static func next(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What a follower of a group reads")
+@Suite("The roster of a group's subscriber")
 struct RosterTests {
     static func names(_ members: [GroupMember]) -> [String] { members.map(\.name) }
 

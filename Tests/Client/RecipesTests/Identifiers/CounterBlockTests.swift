@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Blocks of a counter")
+@Suite("Blocks of ids from a counter")
 struct CounterBlockTests {
     @Test("An id block yields each of its numbers in order, and then nil")
     func draw() throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Fencing")
+@Suite("Fence guards")
 struct FenceGuardTests {
     @Test("A fence guard admits equal and higher tokens, and refuses a token below the highest that it has seen")
     func fence() {

@@ -7,9 +7,9 @@ import Testing
 
 @testable import Recipes
 
-/// Why locks need fences: holders are paused past the end of their sessions between looking and writing, as a collector
-/// of garbage, a stopped virtual machine or a slow disk would do it, and write when they wake up.
-@Suite("Unfenced versus fenced", .onServer, .live)
+/// Shows why locks need fencing. Each holder is paused between checking its lock and writing until its session has
+/// expired, as garbage collection or a suspended virtual machine could do. The holder writes when it wakes up.
+@Suite("Fencing of paused lock holders", .onServer, .live)
 struct FencingTests {
     /// What a resource has applied, and whether an older holder's write came after a newer one's.
     struct Resource {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Lock delays, and the nodes of locks and elections", .onServer, .live)
+@Suite("Lock delays, and the ACLs of lock and election nodes", .onServer, .live)
 struct LockDelayTests {
     @Test("The next holder waits for the lock delay after a session expiry, but not after a release")
     func lockDelay() async throws {

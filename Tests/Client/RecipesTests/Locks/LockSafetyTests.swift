@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Safety statement, on a server", .onServer, .live)
+@Suite("The safety guarantees S1 to S10 of locks", .onServer, .live)
 struct LockSafetyTests {
     @Test(
         "S1: a lock lets tasks of several sessions increment an unprotected counter without losing an update",

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Several locks together", .onServer, .live)
+@Suite("Multi-locks", .onServer, .live)
 struct MultiLockTests {
     @Test("Multi-locks that name pairs of locks in every order neither deadlock nor overlap")
     func noDeadlock() async throws {

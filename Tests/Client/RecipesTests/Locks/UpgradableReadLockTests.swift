@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Holds: asked for, proven, shared", .onServer, .live)
+@Suite("Upgradable read locks", .onServer, .live)
 struct UpgradableReadLockTests {
     @Test("An upgradable reader shares with earlier readers, blocks later ones, and upgrades when the earlier leave")
     func upgrade() async throws {

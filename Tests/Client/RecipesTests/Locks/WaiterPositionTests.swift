@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Positions in the queues of all kinds of locks", .live, .onServer)
+@Suite("Positions of waiters at locks and semaphores", .live, .onServer)
 struct WaiterPositionTests {
     enum Kind: CaseIterable {
         case write, multiLock, semaphore

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Picks")
+@Suite("Strategies for picking a service instance")
 struct PickOrderTests {
     static let now = ContinuousClock.now
 

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Services", .onServer, .live)
+@Suite("Service discovery", .onServer, .live)
 struct ServiceDiscoveryTests {
     struct Place: Codable, Hashable, Sendable { var zone: String }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Numbers of workers")
+@Suite("The choice of a worker slot's number")
 struct WorkerNumberTests {
     @Test("The lowest worker number without a node is chosen, and malformed node names are ignored")
     func lowest() {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-/// Who runs which share now, and what must never be.
+/// Tracks the owner of each share, and fails the test if a share has two owners or its token does not grow.
 final class ShareJudge: Sendable {
     struct State {
         var owners: [String: String] = [:]
@@ -64,7 +64,7 @@ final class ShareJudge: Sendable {
     }
 }
 
-@Suite("Partitioner, live", .onServer, .live)
+@Suite("Partitioners", .onServer, .live)
 struct PartitionerTests {
     static let shares = (0..<8).map { "s\($0)" }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Plans for shares")
+@Suite("Plans that assign shares to members")
 struct SharePlanTests {
     static func names(_ prefix: String, _ count: Int) -> [String] { (0..<count).map { "\(prefix)\($0)" } }
 

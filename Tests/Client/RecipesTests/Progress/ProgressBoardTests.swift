@@ -6,7 +6,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Progress boards, live", .onServer, .live)
+@Suite("Progress boards", .onServer, .live)
 struct ProgressBoardTests {
     static func follow(
         _ summaries: inout ProgressBoard.Summaries.AsyncIterator, until isRight: (ProgressSummary) -> Bool

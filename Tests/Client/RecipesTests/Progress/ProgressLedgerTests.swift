@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Books of a progress board")
+@Suite("The ledger of a progress board")
 struct ProgressLedgerTests {
     static func worker(
         _ name: String, _ report: ProgressReport, at milliseconds: Int64 = 0, czxid: Int64 = 1

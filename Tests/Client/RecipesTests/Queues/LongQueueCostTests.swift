@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("An item of a long queue costs at most twice the bytes of one of a short queue", .onServer, .live)
+@Suite("The cost of long queues", .onServer, .live)
 struct LongQueueCostTests {
     /// - Parameter prepare: fills a queue at a path with the second client, and returns what passes one item with the first.
     private func compare(

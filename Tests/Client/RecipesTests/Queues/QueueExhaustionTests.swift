@@ -6,8 +6,8 @@ import Testing
 
 @testable import Recipes
 
-/// Servers stay at 2³¹ − 1. Queues and commands end before that, with an error.
-@Suite("Queues and commands at the end of their numbers", .live)
+/// A server's sequence counter stops at 2³¹ − 1. Queues throw an error before they reach that number.
+@Suite("Queues at the end of their sequence numbers", .live)
 struct QueueExhaustionTests {
     private static let last = QueueItemName.lastSequence
     private static let exhausted = ZooKeeperError(.sequenceExhausted, path: "/q")

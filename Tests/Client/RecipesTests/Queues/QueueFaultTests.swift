@@ -8,7 +8,7 @@ import Testing
 @testable import Recipes
 
 /// Cancellation, lost connections and lost sessions at every suspension point of a queue: no item is lost or doubled.
-@Suite("Queues, interrupted", .onServer, .live)
+@Suite("Queues under cancellation, lost connections and expired sessions", .onServer, .live)
 struct QueueFaultTests {
     enum Operation: CaseIterable, Sendable { case put, boundedPut, take, consume }
 

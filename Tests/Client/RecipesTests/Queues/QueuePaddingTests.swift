@@ -6,8 +6,9 @@ import Testing
 
 @testable import Recipes
 
-/// What may be put may be handed out: the request that puts an item, or a value, is the longest that it will ever need.
-@Suite("Room for what comes later")
+/// The first write of an item or value is padded to the length of the longest request that it can need later. A server
+/// that accepts the write therefore accepts the later requests too.
+@Suite("Padding that reserves room for later requests")
 struct QueuePaddingTests {
     private static let id = AttemptID(high: 1, low: 2)
 

@@ -7,8 +7,8 @@ import Testing
 
 @testable import Recipes
 
-/// What a client has read of a queue is not believed for longer than it holds.
-@Suite("What is known of a queue", .onServer, .live)
+/// A client must not act on what it has read of a queue once the queue has changed.
+@Suite("Stale knowledge of a queue's items", .onServer, .live)
 struct QueueStalenessTests {
     /// Does what the server does with an empty container, and puts new items under the old names.
     private static func renew(_ path: String, with items: [String], _ client: ZooKeeperClient) async throws {

@@ -5,8 +5,8 @@ import Testing
 
 @testable import Recipes
 
-/// Names, envelopes and the window: the parts of queues that need no ensemble.
-@Suite("Parts of queues")
+/// The logic that chooses which items a consumer reads and takes next. It needs no server.
+@Suite("The read-ahead window and the search of a queue")
 struct QueueWindowTests {
     private static func name(_ number: Int, _ ordering: QueueOrdering = .arrival) throws -> QueueItemName {
         let digits = String(number)

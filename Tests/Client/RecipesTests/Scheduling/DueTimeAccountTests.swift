@@ -3,8 +3,8 @@ import Testing
 
 @testable import Recipes
 
-/// Schedulers come and go with other timetables and rules, while operators pause and ask for runs. A ledger that knows only the
-/// manual is kept beside them.
+/// Replaces schedulers with others that have different timetables and rules, while operators pause the schedule and
+/// request runs. The records are compared with an independent model of the behaviour that the manual describes.
 @Suite("Every due time is accounted for")
 struct DueTimeAccountTests {
     private struct World {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Schedules that are operated", .onServer, .live)
+@Suite("Pausing, triggering, limiting and listing schedules", .onServer, .live)
 struct ScheduleOperationTests {
     private struct Listener: ClientInstruments {
         let events = Heard<RecipeEvent>()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What a schedule decides")
+@Suite("The state machine of a schedule")
 struct ScheduleStateTests {
     private var state = ScheduleState(since: 50)
 

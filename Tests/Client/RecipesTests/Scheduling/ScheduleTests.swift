@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Schedules on a server", .onServer, .live)
+@Suite("Schedules", .onServer, .live)
 struct ScheduleTests {
     private static func schedule(_ client: ZooKeeperClient, _ path: String, attempts: Int = 1) throws -> Schedule {
         Schedule(

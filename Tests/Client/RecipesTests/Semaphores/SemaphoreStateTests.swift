@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What one look at a semaphore says")
+@Suite("A semaphore's decisions from one listing")
 struct SemaphoreStateTests {
     private typealias Names = SampleNames
     private typealias Place = SemaphoreState.Place

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("The parsers of JSON, dates and decimal text")
+@Suite("The parsers of JSON and dates")
 struct JSONTreeTests {
     private static func rewritten(_ text: String) -> String? {
         JSONTree(Array(text.utf8)).map { String(decoding: $0.bytes, as: UTF8.self) }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Attempts that give up, and many readers", .onServer, .live)
+@Suite("Admission of lock attempts after an abandoned attempt", .onServer, .live)
 struct AbandonedAttemptTests {
     @Test("While the servers do not answer, attempts that follow an abandoned one create no node")
     func noBacklog() async throws {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import Recipes
 
+@Suite("Children of a lock that only look like contenders")
 struct ForeignNodesTests {
     @Test("A numbered child that is deleted and recreated as a persistent node is not mistaken for a contender")
     func madeAgain() {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Markers of lost holds")
+@Suite("Lock delay markers")
 struct HoldMarkerTests {
     @Test("Lock delay markers survive a round trip, and count as orphans only if their contender is gone")
     func markers() throws {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("A place in a queue of sequential nodes")
+@Suite("A contender's place among a lock's sequential nodes")
 struct QueuePlaceTests {
     private typealias Names = SampleNames
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Something that happens once", .live)
+@Suite("OneShot signals", .live)
 struct OneShotTests {
     @Test("A OneShot keeps its first value, and gives it to waiters that come before or after it fires")
     func firstWins() async throws {

@@ -5,8 +5,9 @@ import Testing
 
 @testable import Recipes
 
-/// Two clean-ups of one client at one path deleted another client's node: seed 309 of the simulator's profile `network`, with all recipes.
-@Suite("Turns at a path", .live)
+/// Without this mutex, two cleanups of one client at one path can delete another client's node. The simulator found
+/// that with seed 309 of the profile `network`, with all recipes.
+@Suite("The mutex for cleanups at one path", .live)
 struct PathMutexTests {
     private final class Owner: Sendable {
         private let state = Mutex((working: 0, most: 0))

@@ -4,7 +4,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Requests that travel together", .onServer, .live)
+@Suite("Pipelined requests", .onServer, .live)
 struct PipelineTests {
     @Test("Pipelined requests see the effects of earlier ones, and each fails independently")
     func order() async throws {

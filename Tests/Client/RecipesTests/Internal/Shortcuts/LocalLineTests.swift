@@ -3,7 +3,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("What the contenders of one session know together")
+@Suite("A session's local view of a lock's contenders")
 struct LocalLineTests {
     /// A line beside the queue as it really is.
     private struct Model {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Recipes
 
-@Suite("Many tasks of one client on one lock", .onServer, .live)
+@Suite("Shortcuts for many tasks of one client at one lock", .onServer, .live)
 struct LockShortcutTests {
     /// Starts a waiter, and returns when its node is there and watched.
     private func queue(

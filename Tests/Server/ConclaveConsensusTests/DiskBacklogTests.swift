@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 struct DiskBacklogTests {
-    @Test("What is synced no longer counts; what is left tells since when it waits")
+    @Test("The disk backlog drops synced proposals and reports since when the oldest unsynced one has waited")
     func counting() {
         var disk = DiskBacklog()
         #expect(disk.bytes == 0 && disk.waitsSince == nil)

@@ -16,9 +16,11 @@ struct SendWindowTests {
         }
     }
 
-    @Test("At 5 Mbit/s one large write is on its way at a time")
+    @Test("At 5 Mbit/s the send window admits only one 1 MB write at a time")
     func slowLink() { #expect(rounds(roundTrip: 0) { Int64($0) * 1_600 } == [1, 1, 1, 1, 1, 1]) }
 
-    @Test("On a fast link the window doubles with each round trip, however long that is", arguments: [1, 300])
+    @Test(
+        "On a fast link the send window doubles with each round trip, whether that takes 1 ms or 300 ms",
+        arguments: [1, 300])
     func fastLink(_ roundTrip: Int64) { #expect(rounds(roundTrip: roundTrip) { _ in roundTrip }[5] >= 14) }
 }

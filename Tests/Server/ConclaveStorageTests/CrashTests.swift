@@ -100,7 +100,9 @@ import Testing
         return run
     }
 
-    @Test("Whatever a crash leaves, nothing acknowledged is lost", arguments: Survival.allCases, Setup.allCases)
+    @Test(
+        "A crash at any disk operation loses no acknowledged transaction and leaves a store that recovers",
+        arguments: Survival.allCases, Setup.allCases)
     func everyOperation(_ survival: Survival, setup: Setup) throws {
         let run = try Self.workload(setup)
         let captures = run.captures

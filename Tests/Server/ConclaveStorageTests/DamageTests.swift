@@ -4,7 +4,7 @@ import ConclaveStorage
 import TestLanes
 import Testing
 
-/// Nothing that was synced is ever taken for the end of the history.
+/// Corruption of synced data is never mistaken for the end of the history.
 @Suite(.aside) struct DamageTests {
     /// A log of three transactions, the middle one with a whole sector of zeros, without padding.
     static func smallLog() throws -> (disk: SimulatedDisk, bytes: [UInt8]) {
@@ -17,7 +17,7 @@ import Testing
         return (disk, try #require(disk.contents(of: History.log(1))))
     }
 
-    @Test("Every flipped bit in a log is found, even without a mark beside it")
+    @Test("Every flipped bit in a log file is reported as corruption, even without the confirmed mark")
     func flippedBitsInLog() throws {
         var (disk, bytes) = try Self.smallLog()
         for bit in 0..<(bytes.count * 8) {
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test("Every flipped bit in a snapshot is found")
+    @Test("Every flipped bit in a snapshot file is reported as corruption")
     func flippedBitsInSnapshot() throws {
         var disk = SimulatedDisk()
         var bytes = try Vector.bytes("snapshot.0")
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test("A directory with a flipped bit starts with everything, or not at all and says why")
+    @Test("With a flipped bit in any file, recovery restores every transaction or fails naming the file and offset")
     func flippedBitsInDirectory() throws {
         let whole = try History.threeFiles()
         var refusals = 0
@@ -79,7 +79,7 @@ import Testing
         #expect(refusals > 50)
     }
 
-    @Test("A log that was cut is refused, wherever it was cut")
+    @Test("Recovery refuses a synced log that was truncated, at any length")
     func cuts() throws {
         let (disk, bytes) = try Self.smallLog()
         for length in 0..<bytes.count {
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test("A log of another server that ends early gives what is whole in it")
+    @Test("A truncated Apache log, which has no confirmed mark, is recovered up to its last complete entry")
     func cutsWithoutMark() throws {
         let bytes = try Vector.bytes("log.1").prefix(2244)
         var disk = SimulatedDisk()
@@ -111,7 +111,7 @@ import Testing
         #expect(last == Zxid(rawValue: 0x15))
     }
 
-    @Test("A damaged entry at the end of a log without a mark is not taken for a torn write")
+    @Test("A corrupt last entry in a log without a confirmed mark is reported as corruption, not as a torn write")
     func flippedLastEntry() throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))
@@ -124,7 +124,7 @@ import Testing
         #expect(error.message.contains("nothing proves that this was never synced"))
     }
 
-    @Test("A hole before whole entries is damage")
+    @Test("A zeroed sector before intact log entries is reported as corruption")
     func hole() throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))
@@ -136,7 +136,7 @@ import Testing
         #expect(error.message.contains("an intact entry follows at byte"))
     }
 
-    @Test("A missing log in the middle is a gap")
+    @Test("A missing log in the middle is reported as a gap only if recovery needs that log")
     func missingMiddle() throws {
         var disk = try History.threeFiles()
         disk.lose(History.log(11))
@@ -149,7 +149,7 @@ import Testing
         #expect(error.message.contains("expected 0xb, found 0x15"))
     }
 
-    @Test("A missing last log is noticed")
+    @Test("Recovery fails when the last log, which held synced transactions, is missing")
     func missingLast() throws {
         var disk = try History.threeFiles()
         disk.lose(History.log(21))
@@ -159,7 +159,7 @@ import Testing
         #expect(error.message.contains("ends with 0x14"))
     }
 
-    @Test("Without a snapshot logs are refused, unless the operator trusts them")
+    @Test("Recovery refuses logs without any snapshot unless trustEmptySnapshot is set")
     func missingSnapshots() throws {
         var disk = try History.threeFiles()
         for zxid in [Int64(0), 10, 20] { disk.lose(History.snapshot(zxid)) }
@@ -169,7 +169,7 @@ import Testing
         let (_, target, recovered) = try History.recover(disk, options: options)
         #expect(recovered.lastZxid == Zxid(rawValue: 30) && !recovered.isNew)
         #expect(target.holdsExactly(through: recovered.lastZxid))
-        // Trust in missing snapshots is none in missing logs: neither the first ones nor the last.
+        // `trustEmptySnapshot` does not excuse a missing log, whether that is the first or the last.
         for (lost, code) in [(1, .gap), (21, .missing)] as [(Int64, StorageError.Code)] {
             var less = disk
             less.lose(History.log(lost))
@@ -177,7 +177,7 @@ import Testing
         }
     }
 
-    @Test("A damaged snapshot gives way to an older one and all logs behind it")
+    @Test("Recovery falls back from a corrupt snapshot to an older one, and fails if none is intact")
     func olderSnapshot() throws {
         var disk = try History.threeFiles()
         disk.flipBit(2000, in: History.snapshot(20))
@@ -198,7 +198,7 @@ import Testing
         #expect(error.message.contains("None of the 3 snapshots is intact"))
     }
 
-    @Test("A damaged snapshot is not replaced by one whose logs end before it")
+    @Test("Recovery does not fall back to an older snapshot whose logs end before the corrupt snapshot")
     func olderSnapshotTooOld() throws {
         var disk = try History.threeFiles()
         disk.lose(History.log(11))
@@ -210,7 +210,7 @@ import Testing
         #expect(error.message.contains("reach only 0xa"))
     }
 
-    @Test("An unreadable snapshot is one more reason to take an older one")
+    @Test("Recovery falls back to an older snapshot when reading the newest one fails")
     func unreadableSnapshot() throws {
         let whole = try History.threeFiles()
         var starts = 0

@@ -9,7 +9,7 @@ import Testing
 @Suite(.aside) struct DirectoryTests {
     private func text(_ text: String) -> [UInt8] { Array(text.utf8) }
 
-    @Test("Logs and snapshots may lie apart, but not in each other's place")
+    @Test("Logs and snapshots may use separate directories, and a file in the wrong directory is refused")
     func separateFolders() throws {
         var (store, _, _) = try History.recover(SimulatedDisk(), logs: "/logs/a")
         _ = try store.append(History.batch(1...3))
@@ -28,7 +28,7 @@ import Testing
         #expect(snapshot.code == .layout && snapshot.file == "/logs/a/version-2/snapshot.9")
     }
 
-    @Test("An empty directory is begun only if that is allowed")
+    @Test("With autoCreate off, an empty directory gets a new database only if it has an initialize file")
     func autoCreate() throws {
         var options = History.options
         options.autoCreate = false
@@ -47,7 +47,7 @@ import Testing
         #expect(target.nodes.count == 4)
     }
 
-    @Test("A server that had something does not begin anew")
+    @Test("Recovery refuses a directory that has an epoch file but no snapshot or log")
     func vanished() throws {
         var disk = SimulatedDisk()
         disk.put(text("3"), at: History.versionFolder + "/currentEpoch")
@@ -56,7 +56,7 @@ import Testing
         #expect(error.message.contains("epoch 3"))
     }
 
-    @Test("Epochs begin with that of the history and survive every crash")
+    @Test("The stored epochs start at zero and survive a crash at any operation of an update")
     func epochs() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         #expect(try store.readEpochs() == StoredEpochs(accepted: 0, current: 0))
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test("Epoch files that contradict the history are refused; an unfinished rename is finished")
+    @Test("Epoch files that are malformed or contradict the log are refused, and an interrupted rename is completed")
     func contradictingEpochs() throws {
         let epoch = Int64(1) << 32
         var (store, _, _) = try History.recover(SimulatedDisk())
@@ -122,7 +122,7 @@ import Testing
         }
     }
 
-    @Test("The server's number is the first line of its file")
+    @Test("The server id is read from the first line of myid, and a non-numeric id is refused")
     func serverID() throws {
         var disk = SimulatedDisk()
         #expect(try MemberFiles.serverID(in: History.folder, on: disk) == nil)
@@ -132,7 +132,7 @@ import Testing
         #expect(storageError { _ = try MemberFiles.serverID(in: History.folder, on: disk) }?.code == .layout)
     }
 
-    @Test("Names of files mean what the reference means by them")
+    @Test("Log and snapshot file names are parsed and formatted as in Apache ZooKeeper")
     func names() {
         #expect(FileName.logZxid("log.1") == Zxid(rawValue: 1))
         #expect(FileName.logZxid("log.10000002a") == Zxid(epoch: 1, counter: 42))

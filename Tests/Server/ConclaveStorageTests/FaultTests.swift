@@ -4,7 +4,7 @@ import ConclaveStorage
 import TestLanes
 import Testing
 
-/// A disk that refuses: one error ends the store, and nothing acknowledged is lost by it.
+/// The first disk error stops the store, and no acknowledged transaction is lost.
 @Suite(.aside) struct FaultTests {
     /// Appends, a snapshot, a purge, until something fails.
     private func work(_ store: inout Store<SimulatedDisk>, promised: inout Zxid) throws(StorageError) {
@@ -19,7 +19,7 @@ import Testing
         try store.close()
     }
 
-    @Test("After any failed operation the store is silent, and the next start finds everything promised")
+    @Test("After any disk error the store refuses all work, and the next start recovers every acknowledged write")
     func everyOperation() throws {
         let fresh = try History.recover(SimulatedDisk()).store.disk.afterCleanEnd()
         var failed = 0
@@ -60,7 +60,7 @@ import Testing
         #expect(failed > 40)
     }
 
-    @Test("What a start found in memory only survives a later power failure, whatever failed before it")
+    @Test("After any disk error and a process restart, recovered and new transactions survive a power failure")
     func promisedAfterRestart() throws {
         let fresh = try History.recover(SimulatedDisk()).store.disk.afterCleanEnd()
         var failed = 0
@@ -90,7 +90,7 @@ import Testing
         #expect(failed > 40)
     }
 
-    @Test("A failed sync is never tried again")
+    @Test("A failed disk sync stops the store and is never retried")
     func failedSync() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...2))
@@ -108,7 +108,7 @@ import Testing
         #expect(store.disk.operations.last == "sync " + History.log(3))
     }
 
-    @Test("A full disk is said to be full, and everything promised is there when there is room again")
+    @Test("A full disk is reported as full, and every acknowledged write is recovered once there is space")
     func fullDisk() throws {
         for capacity in stride(from: 400, through: 40_000, by: 1500) {
             var disk = SimulatedDisk()
@@ -132,7 +132,7 @@ import Testing
         }
     }
 
-    @Test("Writes into reserved room cannot find the disk full")
+    @Test("Appends into the preallocated part of a log succeed on a full disk")
     func reservedRoom() throws {
         var disk = SimulatedDisk()
         disk.capacity = 12_000

@@ -23,7 +23,7 @@ import Testing
         return found
     }
 
-    @Test("Files without an id get one and keep it; no flipped bit gives another without being noticed")
+    @Test("Data without a cluster id gets one that survives restarts, and a corrupt cluster id record is ignored")
     func named() throws {
         var disk = try History.threeFiles()
         let record = try #require(try alone(&disk).history.record)
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test("A server that stands alone notices that the volume of its logs is missing")
+    @Test("A standalone server refuses to start when the volume with its logs is missing")
     func logVolume() throws {
         var disk = SimulatedDisk()
         try alone(&disk, logs: "/logs")
@@ -47,7 +47,7 @@ import Testing
         #expect(error?.code == .missing && error?.description.contains("Mount the volume") == true)
     }
 
-    @Test("A member's files stand alone only when a person says so, and then as another history")
+    @Test("A member's data is refused to a standalone server, and gets a new cluster id once its record is removed")
     func member() throws {
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
         var store = try recovery.open(member: 1, into: &target).store
@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(
-        "A member does not become the only voter by a shorter list, unless it has never met another",
+        "A member's data counts as having other voters only if the member has met another server",
         arguments: [false, true])
     func ownLineOnly(hasMet: Bool) throws {
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
@@ -79,7 +79,7 @@ import Testing
         #expect(found.hasOtherVoters == hasMet)
     }
 
-    @Test("A cut that finds no room leaves nothing behind, and everything as it was")
+    @Test("A truncation that fails on a full disk leaves no partial copy and loses no transaction")
     func cutOnFullDisk() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         store.disk.capacity = store.disk.paths.compactMap { store.disk.contents(of: $0)?.count }.reduce(100, +)
@@ -90,7 +90,7 @@ import Testing
         #expect(try History.recover(disk).recovered.lastZxid.rawValue == 30)
     }
 
-    @Test("A cut is kept as a log that goes on where the history ends; the newest sixteen stay")
+    @Test("Truncated transactions are kept as a log file that can be replayed, for the last sixteen truncations")
     func cuts() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         for _ in 1...18 {
@@ -110,7 +110,7 @@ import Testing
         #expect(try History.recover(disk).recovered.lastZxid.rawValue == 25)
     }
 
-    @Test("No crash loses a file while a snapshot takes the place of all, and what is kept can be started from")
+    @Test("A snapshot that replaces all files keeps them in a usable copy, and no crash on the way loses one")
     func everything() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         let names = store.disk.paths.compactMap { $0.split(separator: "/").last.map(String.init) }
@@ -138,7 +138,7 @@ import Testing
         #expect(try History.recover(store.disk.afterCrash(.nothing, seed: 0)).recovered.lastZxid == zxid)
     }
 
-    @Test("Accepting a second loss keeps the files that the first one set aside", arguments: [false, true])
+    @Test("Accepting data loss a second time keeps the files that the first time set aside", arguments: [false, true])
     func secondLoss(isFirstEntryCorrupt: Bool) throws {
         var disk = try History.threeFiles()
         let folder = History.versionFolder + "/" + FileName.damaged + "/"
@@ -155,7 +155,7 @@ import Testing
     }
 
     @Test(
-        "A give-up that a crash interrupts continues in the same folder, and a later one gets a new folder",
+        "An interrupted give-up of the data resumes in the same folder, and a later give-up uses a new folder",
         arguments: [History.folder, "/logs"])
     func interruptedGiveUp(logs: String) throws {
         func carryOut(on disk: SimulatedDisk) throws -> SimulatedDisk {

@@ -5,11 +5,11 @@ import ConclaveWire
 import TestLanes
 import Testing
 
-@Suite("Reading back for those who were away", .aside)
+@Suite("Reading the log files for learners that are behind", .aside)
 struct HistoryTests {
     private func zxid(_ value: Int64) -> Zxid { Zxid(rawValue: value) }
 
-    @Test("What is read begins with the newest transaction that is not behind the place, and ends where it is told to")
+    @Test("A log range is read from the given zxid through the end zxid, and is nil if the logs start later")
     func ranges() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         for (after, through, expected) in [
@@ -22,7 +22,7 @@ struct HistoryTests {
         #expect(try store.history(after: zxid(0), through: zxid(30), limitBytes: .max) == nil)
     }
 
-    @Test("A part can be asked for after the other")
+    @Test("A log range can be read in consecutive parts of limited size")
     func parts() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         var seen: [Int64] = [5]
@@ -34,7 +34,7 @@ struct HistoryTests {
         #expect(seen == Array(5...30))
     }
 
-    @Test("Sizes count the logs from the place on, and the newest snapshot")
+    @Test("The sizes for a learner's sync cover the logs from its zxid onward and the newest snapshot")
     func sizes() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         let all = try #require(try store.historySizes(behind: zxid(1)))
@@ -43,7 +43,7 @@ struct HistoryTests {
         #expect(try store.historySizes(behind: zxid(0)) == nil)
     }
 
-    @Test("A log that is damaged at the place or behind it is nobody's history; in front of it nobody looks")
+    @Test("Reading a log range returns nil if the range is corrupt, and ignores corruption before the range")
     func damaged() throws {
         for (byte, places) in [(62, [12, 19, 22]), (500, [19, 22])] as [(Int, [Int64])] {
             var (store, _, _) = try History.recover(try History.threeFiles())
@@ -57,13 +57,13 @@ struct HistoryTests {
         }
     }
 
-    @Test("Logs in front of a snapshot that a leader sent do not tell what has followed them")
+    @Test("Logs from before a snapshot installed from a leader count as incomplete, also after a restart")
     func gap() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...5))
         #expect(try store.isHistoryComplete(behind: zxid(2)))
         #expect(try !store.isHistoryComplete(behind: zxid(0)))
-        // The epoch of the last of these has ended, and with it the numbers do not show the gap.
+        // The next logged transaction starts a new epoch, so the zxids alone do not reveal the gap.
         try store.beginSnapshot(zxid: Zxid(epoch: 1, counter: 7))
         try store.writeSnapshot(History.snapshotBody(through: zxid(5)))
         try store.installSnapshot(digest: nil)
@@ -76,7 +76,7 @@ struct HistoryTests {
         }
     }
 
-    @Test("Logs that a purge has left in front of all snapshots tell nothing, those behind a snapshot written here do")
+    @Test("Logs that a purge left before the oldest snapshot count as incomplete, and later logs as complete")
     func leftOver() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         #expect(try store.isHistoryComplete(behind: zxid(1)))
@@ -88,7 +88,7 @@ struct HistoryTests {
         #expect(try store.isHistoryComplete(behind: zxid(12)))
     }
 
-    @Test("A leader writes a snapshot at the begin of its epoch, before there is a transaction in it")
+    @Test("A snapshot at the start of an epoch that has no transactions yet can be written and recovered")
     func beginOfEpoch() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...5))

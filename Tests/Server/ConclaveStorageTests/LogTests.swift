@@ -6,7 +6,7 @@ import Testing
 
 /// Which files are written when, and what they look like.
 @Suite(.aside) struct LogTests {
-    @Test("The first batch of a file costs two syncs, every other one")
+    @Test("The first batch in a log file syncs the file and its directory, and a later batch only the file")
     func operations() throws {
         var disk = SimulatedDisk()
         disk.recordsOperations = true
@@ -26,7 +26,7 @@ import Testing
             ])
     }
 
-    @Test("A restarted server begins a new file, and an ended file has no padding")
+    @Test("A closed log file has no padding, and a restarted store appends to a new file")
     func restart() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         let batch = History.batch(1...3)
@@ -39,7 +39,7 @@ import Testing
         #expect(store.disk.contents(of: History.log(1))?.count == 16 + batch.byteCount)
     }
 
-    @Test("A file that has reached its size is followed by a new one")
+    @Test("A log file that has reached its size limit is followed by a new one")
     func rollingBySize() throws {
         var options = History.options
         options.logSizeLimitBytes = 1000
@@ -51,7 +51,7 @@ import Testing
         #expect(after.target.holdsExactly(through: Zxid(rawValue: 25)))
     }
 
-    @Test("A large batch is synced in pieces of bounded size")
+    @Test("A large batch is written to the log and synced in pieces of bounded size")
     func largeBatch() throws {
         var disk = SimulatedDisk()
         disk.recordsOperations = true
@@ -66,7 +66,7 @@ import Testing
         #expect(try History.recover(store.disk.afterCrash(.nothing, seed: 0)).recovered.lastZxid == Zxid(rawValue: 5))
     }
 
-    @Test("The first transaction of a new epoch may follow, nothing else may leave a gap")
+    @Test("The log accepts only the next zxid or the first zxid of a new epoch")
     func contiguity() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         let epoch = Int64(1) << 32
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test("A number left out between neighbours of one file is no loss, one between files is")
+    @Test("A zxid skipped within one log file is a warning, and one skipped between files is a gap")
     func unusedNumber() throws {
         var disk = try History.threeFiles()
         let header = try #require(disk.contents(of: History.log(1))).prefix(16)
@@ -105,7 +105,7 @@ import Testing
         #expect(storageError { _ = try History.recover(disk) }?.code == .gap)
     }
 
-    @Test("An empty batch changes nothing and proves what was proven before")
+    @Test("Appending an empty batch touches no file and returns the last durable zxid")
     func emptyBatch() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...2))
@@ -114,7 +114,7 @@ import Testing
         #expect(store.disk.operationCount == count)
     }
 
-    @Test("What could not be read back is not written")
+    @Test("The log refuses an entry that is larger than maximumEntryBytes")
     func tooLong() throws {
         var options = History.options
         options.maximumEntryBytes = 1000
@@ -124,7 +124,7 @@ import Testing
         #expect(storageError { _ = try store.append(long) }?.code == .misuse)
     }
 
-    @Test("Empty and header-only last files are removed, whatever was left of them")
+    @Test("Recovery removes a last log file that is empty, zeroed, or holds no more than a header")
     func emptyLastFile() throws {
         let whole = try History.threeFiles()
         let header: [UInt8] = [0x5A, 0x4B, 0x4C, 0x47, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0]
@@ -143,7 +143,7 @@ import Testing
         }
     }
 
-    @Test("An unfinished write at the end of an older log is passed over when the next log goes on behind it")
+    @Test("Recovery skips a torn write at the end of an older log if the next log continues the zxids")
     func tornMiddle() throws {
         var disk = try History.threeFiles()
         let bytes = try #require(disk.contents(of: History.log(11)))
@@ -158,7 +158,7 @@ import Testing
         #expect(try History.recover(disk).target.holdsExactly(through: Zxid(rawValue: 30)))
     }
 
-    @Test("A torn tail is cut off so that the reference reads the folder as well")
+    @Test("Recovery truncates a torn write from the end of the last log file")
     func tornTail() throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))
@@ -176,7 +176,7 @@ import Testing
         #expect(again.recovered.lastZxid == recovered.lastZxid)
     }
 
-    @Test("A file whose name is not its first transaction is refused")
+    @Test("Recovery refuses a log file whose name does not match its first zxid")
     func wrongName() throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))

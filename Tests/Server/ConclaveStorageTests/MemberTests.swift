@@ -37,7 +37,7 @@ import Testing
         return store.disk.afterCleanEnd()
     }
 
-    @Test("A power failure at any operation of two elections leaves a whole member with all that it has reported")
+    @Test("A power failure at any point of two elections leaves a member intact, with all that it acknowledged")
     func powerFailureInElections() throws {
         let before = try Started(try disk()).store
         for operation in 0..<200 {
@@ -72,7 +72,7 @@ import Testing
         Issue.record("the elections never ended")
     }
 
-    @Test("A flipped bit anywhere is noticed or harmless, and one in a log is mended from another server's entries")
+    @Test("A flipped bit in a member's files is detected or harmless, and a log is repaired from a peer's entries")
     func flippedBits() throws {
         let whole = try disk()
         var donor = try Started(whole).store
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test("The missing end of an epoch is noticed at the start, and is not sent to others")
+    @Test("Transactions missing from the end of an epoch are detected at startup, and the range is not served")
     func betweenEpochs() throws {
         let log = History.log(2 << 32 + 1)
         var running = try Started(disk()).store
@@ -107,7 +107,7 @@ import Testing
         for disk in [short, running.disk] { #expect(try Started(disk).found.soundness.isDamaged) }
     }
 
-    @Test("Entries that do not fit their hole are not written")
+    @Test("A log repair writes nothing if the peer's entries do not fit the damaged range")
     func misfit() throws {
         var disk = try disk()
         disk.flipBit(400, in: History.log(2 << 32 + 1))
@@ -118,7 +118,7 @@ import Testing
         for path in disk.paths { #expect(started.store.disk.contents(of: path) == disk.contents(of: path)) }
     }
 
-    @Test("Wherever the disk fails while a log is mended, a server that starts whole stays whole")
+    @Test("After a disk error at any step of a log repair, a member that restarts intact stays intact after a crash")
     func failedMending() throws {
         var disk = try disk()
         var donor = try Started(disk).store
@@ -141,7 +141,7 @@ import Testing
         #expect(outcomes.count == 2)
     }
 
-    @Test("Files without the record open, and so do those on which a server without it has gone on")
+    @Test("A member opens data that lacks the member record, or whose epochs were advanced without that record")
     func otherServers() throws {
         var disk = try disk()
         var (plain, _, _) = try History.recover(disk)
@@ -154,7 +154,7 @@ import Testing
     }
 
     @Test(
-        "No crash while files are set aside makes a server whole, nor undoes a person's consent",
+        "A crash while damaged files are set aside neither hides the damage nor undoes an accepted data loss",
         arguments: [false, true])
     func crashes(hasConsent: Bool) throws {
         var disk = try disk()
@@ -177,7 +177,7 @@ import Testing
         }
     }
 
-    @Test("A disk that cannot be read is not taken for a damaged one")
+    @Test("A read error at a member's startup is reported as a disk error, not as damaged data")
     func failingDisk() throws {
         let whole = try disk()
         for read in 0..<(try Started(whole).store.disk.readCount) {

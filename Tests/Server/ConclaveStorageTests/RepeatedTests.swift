@@ -22,7 +22,7 @@ struct RepeatedTests {
     }
 
     @Test(
-        "What stands there twice counts once: at the start, for a learner, and when the end is cut",
+        "Transactions that were logged twice count once in recovery, in reads for learners and in truncation",
         arguments: [
             [1, 2, 2, 3, 4, 5, 6], [1, 2, 3, 4, 2, 3, 4, 5, 6], [1, 2, 3, 4, 5, 6, 1, 2, 3],
             [1, 2, 3, 2, 3, 4, 2, 3, 4, 5, 6],
@@ -47,7 +47,9 @@ struct RepeatedTests {
         }
     }
 
-    @Test("Behind a snapshot that holds part of it too", arguments: 1...6 as ClosedRange<Int64>)
+    @Test(
+        "Transactions that were logged twice are replayed once, wherever in the log the snapshot was taken",
+        arguments: 1...6 as ClosedRange<Int64>)
     func behindSnapshot(base: Int64) throws {
         var (store, _, _) = try History.recover(try Self.disk([1, 2, 3, 4, 2, 3, 4, 5, 6]))
         try store.beginSnapshot(zxid: Zxid(rawValue: base))
@@ -58,7 +60,7 @@ struct RepeatedTests {
         #expect(recovered.lastZxid == Zxid(rawValue: 6) && target.holdsExactly(through: recovered.lastZxid))
     }
 
-    @Test("Another transaction under a number that is taken is damage")
+    @Test("A different transaction under a zxid that is already in the log is reported as corruption")
     func another() throws {
         let disk = try Self.disk([1, 2, 3, 2, 3, 4]) { place, transaction in
             if place == 3 { transaction.header.timeMilliseconds += 1 }

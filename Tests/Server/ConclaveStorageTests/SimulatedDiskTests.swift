@@ -3,7 +3,7 @@ import ConclaveSimulator
 import TestLanes
 import Testing
 
-/// The simulated disk must be as unkind as it claims, or the tests above prove nothing.
+/// The simulated disk must lose data in all the ways that it claims, or the crash tests prove nothing.
 @Suite(.aside) struct SimulatedDiskTests {
     private func write(_ disk: inout SimulatedDisk, _ path: String, _ bytes: [UInt8]) throws -> SimulatedDisk.File {
         let file = try disk.create(path)
@@ -11,7 +11,7 @@ import Testing
         return file
     }
 
-    @Test("Bytes survive after a sync of the file, names after a sync of the folder")
+    @Test("On the simulated disk, data survives a crash after a file sync, and a name after a directory sync")
     func durability() throws {
         var disk = SimulatedDisk()
         let file = try write(&disk, "/a", [1, 2, 3])
@@ -23,7 +23,7 @@ import Testing
         #expect(disk.afterCrash(.nothing, seed: 0).contents(of: "/a") == [1, 2, 3])
     }
 
-    @Test("Unsynced writes survive sector by sector")
+    @Test("On the simulated disk, each sector of an unsynced write survives a crash independently")
     func tornWrites() throws {
         var disk = SimulatedDisk()
         let file = try write(&disk, "/a", [UInt8](repeating: 1, count: 2048))
@@ -42,7 +42,7 @@ import Testing
         #expect(patterns.count == 16)
     }
 
-    @Test("Sizes survive or not, apart from the bytes")
+    @Test("On the simulated disk, an unsynced file size can survive a crash without the data written there")
     func sizes() throws {
         var disk = SimulatedDisk()
         let file = try write(&disk, "/a", [1])
@@ -59,7 +59,7 @@ import Testing
         #expect(seen == ["1 0", "5000 0", "5000 9"])
     }
 
-    @Test("Renames and removals survive each for itself, and a rename is never seen by half")
+    @Test("On the simulated disk, unsynced renames and removals survive a crash independently and atomically")
     func names() throws {
         var disk = SimulatedDisk()
         for name in ["/a", "/b", "/c"] { try disk.synchronize(try write(&disk, name, Array(name.utf8))) }
@@ -76,7 +76,7 @@ import Testing
         #expect(disk.afterCrash(.everything, seed: 0).contents(of: "/b") == Array("/c".utf8))
     }
 
-    @Test("After a failed sync the bytes can be read and are lost nevertheless")
+    @Test("On the simulated disk, data whose sync failed stays readable but is lost in a crash, despite a later sync")
     func failedSync() throws {
         var disk = SimulatedDisk()
         let file = try write(&disk, "/a", [1])
@@ -91,7 +91,7 @@ import Testing
         #expect(disk.afterCrash(.nothing, seed: 0).contents(of: "/a") == [1])
     }
 
-    @Test("A crash stops everything, and the operation it hit may have happened or not")
+    @Test("A crashed simulated disk fails every operation, although the interrupted write may have taken effect")
     func crash() throws {
         var disk = SimulatedDisk()
         disk.capturesCrashes = true
@@ -106,7 +106,7 @@ import Testing
         #expect(!after.hasCrashed && after.operationCount == 0)
     }
 
-    @Test("A full disk refuses growth and nothing else")
+    @Test("A full simulated disk refuses to grow but allows overwrites")
     func full() throws {
         var disk = SimulatedDisk()
         disk.capacity = 1000

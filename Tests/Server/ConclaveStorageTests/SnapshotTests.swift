@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 @Suite(.aside) struct SnapshotTests {
-    @Test("Snapshots are due by count and by bytes, each server at its own time")
+    @Test("A snapshot becomes due after a randomised number of transactions, or after enough logged bytes")
     func schedule() throws {
         var counts: Set<Int> = []
         for seed in UInt64(1)...20 {
@@ -32,7 +32,7 @@ import Testing
         #expect(store.isSnapshotDue)
     }
 
-    @Test("A snapshot begins a new log and appears only when it is whole")
+    @Test("Starting a snapshot rolls the log, and the snapshot file appears only when it is complete")
     func publishing() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...4))
@@ -53,7 +53,7 @@ import Testing
         #expect(target.holdsExactly(through: Zxid(rawValue: 6)))
     }
 
-    @Test("A sealed snapshot is read back piece by piece, with appends in between, before it is published")
+    @Test("A sealed snapshot is verified piece by piece, with appends in between, before it is published")
     func checking() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...20))
@@ -74,7 +74,7 @@ import Testing
         #expect(target.holdsExactly(through: store.lastZxid))
     }
 
-    @Test("Snapshots without the digest part are written on demand, and read")
+    @Test("With writesDigest off, a snapshot is written without a digest and can be recovered")
     func withoutDigest() throws {
         var options = History.options
         options.writesDigest = false
@@ -86,7 +86,7 @@ import Testing
         #expect(target.digest == nil)
     }
 
-    @Test("What a crash left of a snapshot is removed at the next start")
+    @Test("The temporary file of a snapshot that a crash interrupted is removed at the next start")
     func leftovers() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...4))
@@ -97,7 +97,7 @@ import Testing
         #expect(next.disk.contents(of: temporary) == nil)
     }
 
-    @Test("A body that is no snapshot is not published")
+    @Test("A snapshot whose contents cannot be parsed is not published")
     func unreadableBody() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...4))
@@ -107,7 +107,7 @@ import Testing
         #expect(store.disk.contents(of: History.snapshot(4)) == nil)
     }
 
-    @Test("A snapshot may begin ahead of the log, and ends when the log has come up to it")
+    @Test("A snapshot may start ahead of the log, but can be sealed only once the log has reached its zxid")
     func ahead() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...4))
@@ -127,7 +127,7 @@ import Testing
         }
     }
 
-    @Test("Only one snapshot is written at a time")
+    @Test("Starting a snapshot while another is being written is refused")
     func misuse() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         try store.beginSnapshot(zxid: .zero)
@@ -136,7 +136,7 @@ import Testing
         #expect(storageError { try store.beginSnapshot(zxid: .zero) }?.code == .misuse)
     }
 
-    @Test("Purging leaves the newest whole snapshots and every log behind the oldest of them")
+    @Test("Purging keeps the newest intact snapshots and every log that the oldest of them needs")
     func purge() throws {
         let disk = try History.threeFiles()
         var (store, _, _) = try History.recover(disk)
@@ -154,7 +154,7 @@ import Testing
         #expect(try History.recover(damaged).target.holdsExactly(through: Zxid(rawValue: 32)))
     }
 
-    @Test("Damaged snapshots do not count as kept")
+    @Test("Purging does not count a corrupt snapshot among those to retain")
     func purgeWithDamage() throws {
         var disk = try History.threeFiles()
         disk.flipBit(800, in: History.snapshot(10))
@@ -165,7 +165,7 @@ import Testing
         #expect(try store.purge() == [History.snapshot(0), History.snapshot(10), History.log(1)])
     }
 
-    @Test("Too few whole snapshots: nothing is removed")
+    @Test("Purging removes nothing when there are fewer snapshots than must be retained")
     func purgeTooFew() throws {
         var options = History.options
         options.retainSnapshots = 4
@@ -173,7 +173,7 @@ import Testing
         #expect(try store.purge() == [])
     }
 
-    @Test("A snapshot from a leader replaces a history that goes beyond it")
+    @Test("Installing a leader's snapshot replaces the local history, whether that is ahead or behind")
     func install() throws {
         for (zxid, lost) in [(Int64(12), true), (40, false)] {
             var (store, _, _) = try History.recover(try History.threeFiles())

@@ -7,7 +7,7 @@ import Testing
 @Suite(.aside) struct TruncationTests {
     private func zxid(_ value: Int64) -> Zxid { Zxid(rawValue: value) }
 
-    @Test("Everything behind the transaction goes: entries, logs, and newer snapshots", arguments: 0...30)
+    @Test("Truncating to a zxid removes all later log entries, log files and snapshots", arguments: 0...30)
     func everywhere(_ last: Int64) throws {
         var (store, _, _) = try History.recover(try History.threeFiles())
         #expect(try store.truncate(to: zxid(last)))
@@ -24,7 +24,7 @@ import Testing
         #expect(after.recovered.warnings == [])
     }
 
-    @Test("A snapshot that may contain something later goes too")
+    @Test("Truncation removes a fuzzy snapshot that may contain transactions after the target zxid")
     func fuzzySnapshot() throws {
         var (store, _, _) = try History.recover(SimulatedDisk())
         _ = try store.append(History.batch(1...5))
@@ -40,7 +40,7 @@ import Testing
         #expect(target.holdsExactly(through: zxid(6)))
     }
 
-    @Test("A transaction that is not there is not cut to, and nothing is removed")
+    @Test("Truncating to a zxid that is not in the log fails and removes nothing")
     func notThere() throws {
         let disk = try History.threeFiles()
         for last in [Int64(31), 1 << 32] {
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test("Nothing is removed when no old enough snapshot is left")
+    @Test("Truncation fails and removes nothing when no intact snapshot is old enough")
     func noSnapshot() throws {
         var disk = try History.threeFiles()
         disk.lose(History.snapshot(0))
@@ -64,7 +64,9 @@ import Testing
         #expect(store.disk.paths == paths)
     }
 
-    @Test("A crash while cutting leaves a whole history of some length", arguments: Survival.allCases)
+    @Test(
+        "A crash during truncation leaves a gapless history, and the truncation can be repeated",
+        arguments: Survival.allCases)
     func crashes(_ survival: Survival) throws {
         for last in [Int64(7), 10, 15, 20, 27] {
             var disk = try History.threeFiles()

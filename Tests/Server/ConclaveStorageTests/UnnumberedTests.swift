@@ -28,7 +28,7 @@ struct UnnumberedTests {
     }
 
     @Test(
-        "Such entries are passed over, wherever they stand",
+        "Apache's error entries that reuse the previous zxid are skipped at any position in the logs",
         arguments: [
             [[1, 2, 3, -3, 4, 5]], [[1, 2, 3, -3, -3], [4, -4, 5, -5]], [[1, 2, 3], [-3, 4, 5]],
             [[1, 2], [-2], [3, 4, 5]],
@@ -50,7 +50,7 @@ struct UnnumberedTests {
         }
     }
 
-    @Test("A log that begins with one behind a snapshot is read from the log before it")
+    @Test("A log that starts with an error entry under a reused zxid is recovered, wherever the snapshot was taken")
     func behindSnapshot() throws {
         for base in Int64(1)...5 {
             var disk = try Self.disk([[1, 2, 3], [-3, 4, 5]])
@@ -65,7 +65,7 @@ struct UnnumberedTests {
         }
     }
 
-    @Test("At the begin of an epoch it bears the number of that")
+    @Test("An error entry under the starting zxid of an epoch is skipped")
     func beginOfEpoch() throws {
         let epoch = Int64(1) << 32
         let (_, target, recovered) = try History.recover(try Self.disk([[1, 2], [-epoch, epoch + 1]]))
@@ -73,7 +73,7 @@ struct UnnumberedTests {
         #expect(target.zxids.map(\.rawValue) == [1, 2, epoch + 1])
     }
 
-    @Test("A refusal out of order is damage")
+    @Test("An error entry under a zxid older than the previous one is reported as corruption")
     func damage() throws {
         #expect(storageError { _ = try History.recover(try Self.disk([[1, 2, 3, -2, 4]])) }?.code == .corrupt)
     }

@@ -3,7 +3,7 @@ import Foundation
 import TestLanes
 import Testing
 
-/// Unpacking gzip data. What was packed are lines of which the first two are the same in every sample.
+/// Decompressing gzip data. Every sample is a text that starts with the same lines.
 @Suite(.aside) struct UnpackTests {
     enum Sample: String, CaseIterable {
         /// Made by zlib with codes of its own choice fixed, 3000 bytes.
@@ -43,14 +43,16 @@ import Testing
         return isDone ? output : nil
     }
 
-    @Test("Packed bytes are unpacked whole and in pieces", arguments: Sample.allCases, [1, 7, 100_000])
+    @Test(
+        "Gzip data is decompressed correctly both in one piece and in small pieces",
+        arguments: Sample.allCases, [1, 7, 100_000])
     func pieces(_ sample: Sample, piece: Int) throws {
         let text = String(decoding: try #require(try unpack(sample.packed, piece: piece)), as: UTF8.self)
         #expect(text.utf8.count == sample.count)
         #expect(text.hasPrefix("line 0 21468\nline 1 9988\nline 2 22117\n"))
     }
 
-    @Test("Damaged and cut data is found out", arguments: Sample.allCases)
+    @Test("Truncated or corrupted gzip data never decompresses to a wrong result", arguments: Sample.allCases)
     func damage(_ sample: Sample) throws {
         let packed = sample.packed
         let whole = try #require(try unpack(packed, piece: packed.count))

@@ -7,7 +7,7 @@ import Testing
 
 /// Files written by Apache ZooKeeper 3.8.0.
 @Suite(.aside) struct VectorTests {
-    @Test("A directory written by Apache's server is read")
+    @Test("A snapshot and a log written by Apache's server are recovered")
     func directory() throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))
@@ -23,7 +23,7 @@ import Testing
         #expect(target.digest == nil)
     }
 
-    @Test("Every packing of a snapshot gives the same tree", arguments: ["", ".gz", ".snappy"])
+    @Test("Apache's plain, gzip and snappy snapshots all load as the same tree", arguments: ["", ".gz", ".snappy"])
     func packings(_ suffix: String) throws {
         var disk = SimulatedDisk()
         disk.put(try Vector.bytes("snapshot.15" + suffix), at: History.snapshot(0x15) + suffix)
@@ -44,7 +44,7 @@ import Testing
         #expect(target.acls == expected.acls)
     }
 
-    @Test("A log is rewritten byte for byte")
+    @Test("Logging the transactions of an Apache log reproduces that file byte for byte")
     func log() throws {
         var source = SimulatedDisk()
         source.put(try Vector.bytes("snapshot.0"), at: History.snapshot(0))
@@ -61,7 +61,7 @@ import Testing
         #expect(Array(written.prefix(original.count)) == original)
     }
 
-    @Test("An entry that a leader sent is logged as it came")
+    @Test("Appending already encoded transactions to a batch gives the same bytes as encoding them")
     func encodedEntries() throws {
         var made = LogBatch()
         var copied = LogBatch()
@@ -78,7 +78,7 @@ import Testing
         #expect(copied.isEmpty && copied.byteCount == 0)
     }
 
-    @Test("A new database gets Apache's first snapshot")
+    @Test("A new database writes the same initial snapshot as Apache's server, byte for byte")
     func firstSnapshot() throws {
         let (store, target, recovered) = try History.recover(SimulatedDisk())
         #expect(recovered.isNew)
@@ -88,7 +88,7 @@ import Testing
         #expect(target.acls == [SnapshotACL(key: 1, acl: .readOnly)])
     }
 
-    @Test("A snapshot is rewritten byte for byte")
+    @Test("Writing the contents of an Apache snapshot reproduces that file byte for byte")
     func snapshot() throws {
         var disk = SimulatedDisk()
         let original = try Vector.bytes("snapshot.15")

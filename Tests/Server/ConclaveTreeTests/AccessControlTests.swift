@@ -2,13 +2,13 @@ import ConclaveCore
 import ConclaveTree
 import Testing
 
-/// Who may do what.
+/// Evaluating and validating ACLs, and authenticating clients.
 @Suite struct AccessControlTests {
     private let bob = Identity(scheme: "digest", id: "bob:hash")
     private let address = Identity(scheme: "ip", id: "10.0.0.1")
     private let superUser = Identity(scheme: "super", id: "")
 
-    @Test("An entry grants exactly its permissions to exactly its identity")
+    @Test("An ACL entry grants exactly its permissions to exactly its identity, and the super user needs none")
     func evaluation() {
         let permissions: [Permissions] = [.read, .write, .create, .delete, .admin]
         for bits in 0..<32 as Range<Int32> {
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test("An empty list allows everything, an identity of another scheme with the same name nothing")
+    @Test("An empty ACL allows everything, and an entry does not match the same id in another scheme")
     func edges() {
         #expect(AccessControl.isAllowed(.admin, by: [], identities: []))
         let acl = [ACL(.all, for: Identity(scheme: "sasl", id: "bob:hash"))]
@@ -36,13 +36,13 @@ import Testing
         #expect(!AccessControl.isAllowed(.admin, by: several, identities: [bob]))
     }
 
-    @Test("Lists are stored without duplicates, the first of them stays")
+    @Test("Normalising an ACL removes duplicate entries and keeps the first of each")
     func duplicates() {
         let acl = [ACL(.read, for: .anyone), ACL(.all, for: bob), ACL(.read, for: .anyone), ACL(.write, for: .anyone)]
         #expect(AccessControl.normalise(acl, identities: []) == [acl[0], acl[1], acl[3]])
     }
 
-    @Test("auth becomes the identities that the connection has proven")
+    @Test("An auth entry in an ACL expands to the connection's authenticated identities, and is invalid without any")
     func authExpansion() {
         let acl = [ACL(.all, for: .creator), ACL(.read, for: .anyone)]
         let carol = Identity(scheme: "digest", id: "carol:hash")
@@ -57,7 +57,7 @@ import Testing
                 == sasl)
     }
 
-    @Test("Empty lists, unknown schemes and ids that their scheme does not know are refused")
+    @Test("An ACL is invalid if it is empty, names an unknown scheme, or has an id that its scheme rejects")
     func validity() {
         func isValid(_ scheme: String, _ id: String) -> Bool {
             AccessControl.normalise([ACL(.all, for: Identity(scheme: scheme, id: id))], identities: []) != nil
@@ -76,7 +76,7 @@ import Testing
         ] { #expect(isValid("digest", id) == expected, "\(id)") }
     }
 
-    @Test("Addresses and masks are read strictly")
+    @Test("IPv4 addresses and masks in an ACL are parsed strictly and matched by prefix")
     func addresses() {
         func isValid(_ id: String) -> Bool {
             AccessControl.normalise([ACL(.all, for: Identity(scheme: "ip", id: id))], identities: []) != nil
@@ -102,7 +102,7 @@ import Testing
         #expect(!matches("not an address", "10.1.2.3"))
     }
 
-    @Test("Since 3.9.4 addresses of IPv6 count too, in any spelling, and are never among those of IPv4")
+    @Test("IPv6 addresses in an ACL match in any valid spelling, and never match an IPv4 client")
     func longAddresses() {
         func isAllowed(_ id: String, _ client: String) -> Bool? {
             let acl = [ACL(.all, for: Identity(scheme: "ip", id: id))]
@@ -125,7 +125,7 @@ import Testing
         ] { #expect(isAllowed(id, client) == nil, "\(id)") }
     }
 
-    @Test("Who lacks ADMIN sees no hashes")
+    @Test("Masking an ACL hides the password hashes of digest identities and leaves other ids unchanged")
     func masking() {
         let acl = [
             ACL(.all, for: bob), ACL(.read, for: Identity(scheme: "digest", id: "plain")),
@@ -137,7 +137,7 @@ import Testing
         #expect(AccessControl.publicName(of: address) == "10.0.0.1")
     }
 
-    @Test("An auth packet gives the digest identity, the super user's also that one; ip gives the address")
+    @Test("Authentication yields the digest identity, plus super for the super user, or the peer address for ip")
     func authentication() {
         func authenticate(_ scheme: String, _ credential: String) -> [Identity]? {
             AccessControl.authenticate(
@@ -154,7 +154,7 @@ import Testing
         }
     }
 
-    @Test("The digest identity is made with the hash that the server was given")
+    @Test("Digest authentication uses the configured hash algorithm, SHA-256 or SHA-512")
     func otherHashes() {
         let ids = [
             DigestAlgorithm.sha256: "ann:gW+b8HZum3TwTstGfpl32bPArFr4tjcyRtV13gDSyK0=",

@@ -36,7 +36,7 @@ import Testing
     private static func depth(_ path: [UInt8]) -> Int { path.count { $0 == UInt8(ascii: "/") } }
 
     @Test(
-        "The oldest child comes first, whoever has gone, also from a file in any order",
+        "Children are listed in creation order, also after deletions and after loading a shuffled snapshot",
         arguments: 1...8 as ClosedRange<UInt64>)
     func order(seed: UInt64) {
         var random = SeededRandom(seed: seed)
@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test("Replaying over a snapshot with later nodes brings them behind their elder siblings")
+    @Test("Replaying a log over a fuzzy snapshot restores the creation order of children")
     func replay() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a"))

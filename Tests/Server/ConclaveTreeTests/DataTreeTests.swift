@@ -4,7 +4,7 @@ import Testing
 
 /// Single changes and what they leave behind.
 @Suite struct DataTreeTests {
-    @Test("The built-in nodes are those of the reference")
+    @Test("A new tree has the built-in nodes and ACLs of Apache's server, and malformed paths find no node")
     func builtIn() {
         let tree = DataTree()
         for path in ["/", "/zookeeper", "/zookeeper/quota"] as [NodePath] {
@@ -20,7 +20,7 @@ import Testing
         #expect(tree.find("/zoo") == nil)
     }
 
-    @Test("A create sets the stats of node and parent")
+    @Test("Creating a node sets its stat and updates the stat of its parent")
     func create() {
         var tree = DataTree()
         let effects = tree.apply(5, Make.create("/a", [1, 2, 3], creates: 1), time: 77)
@@ -36,7 +36,7 @@ import Testing
         #expect(tree.lastProcessed == Zxid(rawValue: 5))
     }
 
-    @Test("The reported child version counts creates twice and takes the children off")
+    @Test("A node's cversion is twice the number of children ever created minus the current number of children")
     func childVersion() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a", creates: 1))
@@ -50,7 +50,7 @@ import Testing
         #expect(tree.find("/a").map { tree.childNames(of: $0) } == [Array("y".utf8)])
     }
 
-    @Test("Null data and empty data are different things")
+    @Test("The tree keeps null data and empty data distinct")
     func nullData() {
         var tree = DataTree()
         tree.apply(1, Make.create("/null", nil))
@@ -71,7 +71,7 @@ import Testing
         #expect(tree.digest == TreeImage(tree).computedDigest)
     }
 
-    @Test("Data of every size comes back, grown and shrunk in place")
+    @Test("Node data reads back correctly as it grows and shrinks through sizes from 0 to 100,000 bytes")
     func sizes() {
         var tree = DataTree()
         tree.apply(1, Make.create("/n", nil))
@@ -86,7 +86,7 @@ import Testing
         #expect(tree.approximateDataSize == DataTree().approximateDataSize + 2)
     }
 
-    @Test("setACL changes the list and its version only")
+    @Test("setACL changes only a node's ACL and its aversion")
     func setACL() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a", acl: .readOnly))
@@ -100,7 +100,7 @@ import Testing
         #expect(tree.find("/a").map { tree.acl(of: $0) } == acl)
     }
 
-    @Test("Equal lists share a key, and a key that nobody uses is never given out again")
+    @Test("Nodes with equal ACLs share one ACL key, and a released key is not reused")
     func aclKeys() {
         var tree = DataTree()
         let first = [ACL(.read, for: Identity(scheme: "ip", id: "1.2.3.4"))]
@@ -117,7 +117,7 @@ import Testing
         #expect(tree.beginSnapshot().acls.map(\.acl) == [.readOnly, second])
     }
 
-    @Test("Closing a session deletes what the leader listed and whatever else it owns")
+    @Test("Closing a session deletes the ephemeral nodes listed in the transaction and all others that it owns")
     func closeSession() {
         var tree = DataTree()
         tree.apply(1, .createSession(timeoutMilliseconds: 5000))
@@ -139,7 +139,7 @@ import Testing
         #expect(tree.stat("/p")?.pzxid == Zxid(rawValue: 7))
     }
 
-    @Test("Old logs close a session without a list")
+    @Test("A closeSession transaction without a path list, as in old logs, deletes the session's ephemeral nodes")
     func closeSessionWithoutList() {
         var tree = DataTree()
         tree.apply(1, .createSession(timeoutMilliseconds: 5000))
@@ -149,7 +149,7 @@ import Testing
         #expect(tree.ephemeralCount == 0)
     }
 
-    @Test("A multi is one step with one zxid, or nothing at all")
+    @Test("A multi applies all its operations under one zxid, or none if it holds an error or an invalid operation")
     func multi() {
         var tree = DataTree()
         let effects = tree.apply(
@@ -169,7 +169,7 @@ import Testing
         #expect(TreeImage(tree).nodes == before)
     }
 
-    @Test("A create that is there already raises the parent's counter and never lowers it, for every kind of create")
+    @Test("Replaying any kind of create over an existing node raises the parent's child counter but never lowers it")
     func replayedCreate() {
         for form in [CreateChange.Form.create, .create2, .container, .timeToLive] {
             var tree = DataTree()
@@ -187,7 +187,7 @@ import Testing
         }
     }
 
-    @Test("A delete of a node that is gone still moves the parent's child zxid, and only forward")
+    @Test("Replaying a delete of a missing node advances the parent's pzxid but never moves it back")
     func replayedDelete() {
         var tree = DataTree()
         tree.apply(1, Make.create("/p", creates: 1))
@@ -198,7 +198,7 @@ import Testing
         #expect(tree.lastProcessed == Zxid(rawValue: 5))
     }
 
-    @Test("A delete over the future of a fuzzy snapshot takes the children along")
+    @Test("Replaying a delete over a node with children, as after a fuzzy snapshot, removes its whole subtree")
     func deleteWithChildren() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a"))
@@ -213,7 +213,7 @@ import Testing
         #expect(tree.digest == TreeImage(tree).computedDigest)
     }
 
-    @Test("A missing child counter means one more than now")
+    @Test("A create transaction without a child counter increments the parent's counter by one")
     func oldCreates() {
         var tree = DataTree()
         tree.apply(1, Make.create("/p"))
@@ -222,7 +222,7 @@ import Testing
         #expect(tree.stored("/p")?.childCreates == 2)
     }
 
-    @Test("A child counter that is used up stays where it is")
+    @Test("A parent's child counter stays at its maximum instead of overflowing")
     func counterOverflow() {
         var tree = DataTree()
         tree.apply(1, Make.create("/p"))
@@ -234,7 +234,7 @@ import Testing
         #expect(tree.stat("/p")?.cversion == Int32.max &* 2 &- 3)
     }
 
-    @Test("Containers go when their last child has gone, times to live when they are over")
+    @Test("A container expires once its last child is deleted, and a childless TTL node once its TTL has passed")
     func expiring() {
         var options = TreeOptions()
         options.extendedTypes = true
@@ -262,7 +262,7 @@ import Testing
         #expect(expired(.min).isEmpty)
     }
 
-    @Test("Without extended types an owner like a time to live is a session")
+    @Test("With extended types off, the owner field of a TTL node is treated as a session id")
     func noExtendedTypes() {
         var tree = DataTree()
         tree.apply(1, Make.create("/t", form: .timeToLive, ttl: 50))
@@ -270,7 +270,7 @@ import Testing
         #expect(tree.stat("/t")?.ephemeralOwner == SessionID(rawValue: NodeOwner.timeToLivePrefix | 50))
     }
 
-    @Test("Sessions with the top bit set own nodes like any other")
+    @Test("A session with a negative id owns ephemeral nodes like any other session")
     func negativeSessions() {
         var tree = DataTree()
         let session = SessionID(rawValue: -5)
@@ -280,7 +280,7 @@ import Testing
         #expect(tree.ephemerals(of: session) == ["/e"])
     }
 
-    @Test("Paths and descendants are found from the index")
+    @Test("The tree returns the path, the parent and the descendant count of a node")
     func descendants() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a"))
@@ -297,7 +297,7 @@ import Testing
         #expect(tree.find("/").flatMap { tree.parent(of: $0) } == nil)
     }
 
-    @Test("With digests off there is none, and node digests can be had all the same")
+    @Test("With digests disabled the tree digest is zero, but a node's digest can still be computed")
     func noDigest() {
         var options = TreeOptions()
         options.digestEnabled = false
@@ -311,7 +311,7 @@ import Testing
         #expect(tree.find("/a").map { tree.digest(of: $0) } == other.find("/a").map { other.digest(of: $0) })
     }
 
-    @Test("A path of 100,000 bytes and a chain of hundreds of nodes are no trouble")
+    @Test("The tree handles a path of 100,000 bytes and a chain of 400 nested nodes")
     func extremes() {
         var tree = DataTree()
         let long = NodePath(utf8: [UInt8(ascii: "/")] + [UInt8](repeating: UInt8(ascii: "x"), count: 100_000))
@@ -328,7 +328,7 @@ import Testing
         #expect(tree.nodeCount == 4)
     }
 
-    @Test("Different seeds give the same tree")
+    @Test("Trees with different hash seeds have the same contents after the same transactions")
     func seeds() {
         var options = TreeOptions()
         options.hashSeed = 99

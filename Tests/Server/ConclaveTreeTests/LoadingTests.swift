@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveTree
 import Testing
 
-/// Loading what is not quite right.
+/// Loading a tree from a snapshot that is inconsistent, fuzzy or unusual.
 @Suite struct LoadingTests {
     private func stat(_ zxid: Int64 = 1, owner: Int64 = 0) -> StoredStat {
         let zxid = Zxid(rawValue: zxid)
@@ -21,9 +21,7 @@ import Testing
         ("", -1, 0), ("/zookeeper", -1, 0), ("/zookeeper/quota", -1, 0), ("/zookeeper/config", -1, 0),
     ]
 
-    @Test(
-        "Nodes without a parent and paths that are none are refused, nodes that come twice are dropped, all are counted"
-    )
+    @Test("Loading a snapshot refuses orphans and invalid paths, drops duplicate nodes, and reports their count")
     func unplaced() {
         var tree = DataTree()
         tree.beginLoading()
@@ -39,7 +37,7 @@ import Testing
         #expect(tree.nodeCount == 6)
     }
 
-    @Test("A key without a list locks the node until its create is replayed")
+    @Test("A loaded node with an unknown ACL key admits only the super user until its create is replayed")
     func unknownKey() {
         var tree = DataTree()
         tree.beginLoading()
@@ -57,7 +55,7 @@ import Testing
         #expect(tree.find("/b").map { tree.aclKey(of: $0) } == 7)
     }
 
-    @Test("Keys go on behind the largest one loaded, lists that nobody bears are forgotten, the open list needs no key")
+    @Test("After loading, new ACL keys follow the highest loaded key, unused ACLs are dropped, and the open ACL is -1")
     func keys() {
         var tree = DataTree()
         tree.beginLoading()
@@ -74,7 +72,7 @@ import Testing
         #expect(tree.find("/d").map { tree.aclKey(of: $0) } == 3)
     }
 
-    @Test("The largest possible key does not stop the counter")
+    @Test("After loading the largest possible ACL key, the next new key is 1")
     func lastKey() {
         var tree = DataTree()
         tree.beginLoading()
@@ -85,7 +83,7 @@ import Testing
         #expect(tree.find("/b").map { tree.aclKey(of: $0) } == 1)
     }
 
-    @Test("Built-in nodes that are missing are made and told")
+    @Test("Built-in nodes that a snapshot lacks are created and reported")
     func missingBuiltIn() {
         var tree = DataTree()
         tree.beginLoading()
@@ -96,7 +94,7 @@ import Testing
         #expect(tree.nodeCount == 5)
     }
 
-    @Test("Times to live with extended types off are told, unless a session of that number is open")
+    @Test("Loading TTL nodes with extended types off is reported, unless their owner field is an open session")
     func lostTimesToLive() {
         let owner = NodeOwner.timeToLivePrefix | 5
         for isSession in [false, true] {
@@ -109,7 +107,7 @@ import Testing
         }
     }
 
-    @Test("A digest of the file's zxid is compared at once, one of zero or the past is ignored")
+    @Test("A snapshot's digest is verified on loading if it is for the snapshot's zxid, and ignored if it is older")
     func digest() {
         for (zxid, isCompared) in [(5, true), (4, false), (0, false)] as [(Int64, Bool)] {
             var tree = DataTree()
@@ -122,7 +120,7 @@ import Testing
         }
     }
 
-    @Test("Over a fuzzy snapshot comparisons rest until its digest's transaction, where the two are compared")
+    @Test("After loading a fuzzy snapshot, digest checks are suspended until the zxid of the snapshot's digest")
     func fuzzy() {
         for isRight in [true, false] {
             // What the tree will be.
@@ -131,7 +129,7 @@ import Testing
             future.apply(7, Make.create("/b", creates: 2))
             var tree = DataTree()
             tree.beginLoading()
-            // The future has reached /a and the root already.
+            // The snapshot already contains the later changes to /a and the root.
             for path in ["", "/zookeeper", "/zookeeper/quota", "/zookeeper/config", "/a"] {
                 let isPlaced = tree.load(Array(path.utf8), [], future.stored(NodePath(path)) ?? stat())
                 #expect(isPlaced)
@@ -157,7 +155,7 @@ import Testing
         }
     }
 
-    @Test("The root of a file may bear anything")
+    @Test("The root node takes its data, ACL and stat from the snapshot")
     func root() {
         var tree = DataTree()
         tree.beginLoading()

@@ -3,9 +3,9 @@ import Testing
 
 @testable import ConclaveTree
 
-/// The containers below the tree.
+/// The data structures that store the tree: the block store, the path table and the chunked array.
 @Suite struct MemoryTests {
-    @Test("Every size fits its block, and the next smaller one would not do")
+    @Test("The block store maps each size to the smallest size class that fits it")
     func sizes() {
         var previous = 0
         for number in 0..<64 {
@@ -19,7 +19,9 @@ import Testing
         #expect(previous == BlockStore.largestBlockBytes)
     }
 
-    @Test("Blocks keep their bytes through stores, replacements and frees", arguments: 0..<4 as Range<UInt64>)
+    @Test(
+        "The block store keeps every block's bytes through random stores, replacements and frees",
+        arguments: 0..<4 as Range<UInt64>)
     func blocks(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var store = BlockStore()
@@ -54,7 +56,7 @@ import Testing
         #expect(store.allocatedBytes == 0, "pages without a block in use are given back")
     }
 
-    @Test("Freed blocks are used again")
+    @Test("The block store reuses freed blocks instead of allocating more memory")
     func reuse() {
         var store = BlockStore()
         let data = [UInt8](repeating: 7, count: 100)
@@ -70,7 +72,7 @@ import Testing
         #expect(Set(blocks).count == 2000)
     }
 
-    @Test("Paths are found in a table that grows and shrinks, also when their hashes are equal")
+    @Test("The path table finds its entries as it grows and shrinks, even when hashes collide")
     func table() {
         var random = SeededRandom(seed: 3)
         var table = PathTable()
@@ -96,7 +98,7 @@ import Testing
         #expect(table.first(77) { _ in true } == nil)
     }
 
-    @Test("The hash depends on every byte, on the length and on the seed")
+    @Test("The path hash depends on every byte, on the length and on the seed")
     func hash() {
         let hash = PathHash(seed: 1)
         var seen: Set<UInt64> = []
@@ -115,7 +117,7 @@ import Testing
         #expect(hash(path.span) == PathHash(seed: 1)(path.span))
     }
 
-    @Test("An array by chunks keeps its elements, and a copy does not see later writes")
+    @Test("A chunked array keeps its elements, and a copy does not see later writes")
     func chunks() {
         var array = ChunkedArray<Int>()
         for number in 0..<5000 { array.append(number) }

@@ -4,7 +4,9 @@ import Testing
 
 /// The tree against the model, over random histories.
 @Suite struct ModelTests {
-    @Test("Whatever transactions come, the tree is what the model says", arguments: 0..<12 as Range<UInt64>)
+    @Test(
+        "The tree matches a simple model after random valid and invalid transactions",
+        arguments: 0..<12 as Range<UInt64>)
     func randomHistories(seed: UInt64) {
         var options = TreeOptions()
         options.extendedTypes = seed % 2 == 0
@@ -21,7 +23,7 @@ import Testing
             effects.removeAll()
             tree.apply(transaction, effects: &effects)
             model.apply(transaction)
-            // Which of the nodes below a deleted one goes first is nobody's business.
+            // The order in which the descendants of a deleted node are removed is unspecified.
             #expect(effects.effects.compactMap(\.text).sorted() == model.events.sorted(), "seed \(seed), step \(step)")
             if step % 20 == 0 || step > 580 {
                 guard compare(tree, model, "seed \(seed), step \(step)") else { return }

@@ -21,12 +21,12 @@ import Testing
         return tree
     }
 
-    @Test("The usage node is filled in when it is created")
+    @Test("A quota's usage node is filled with the subtree's node count and bytes when it is created")
     func computed() {
         #expect(tree().text(usage) == "count=2,bytes=5")
     }
 
-    @Test("A usage node whose node does not exist says that nothing is used, whatever it was created with")
+    @Test("A quota's usage node for a path that does not exist reports zero, whatever data it was created with")
     func early() {
         var tree = DataTree()
         tree.apply(1, Make.create("/zookeeper/quota/a"))
@@ -34,7 +34,7 @@ import Testing
         #expect(tree.text("/zookeeper/quota/a/zookeeper_stats") == "count=0,bytes=0")
     }
 
-    @Test("Creates, sets and deletes below move the usage and nothing else of its node")
+    @Test("Creates, sets and deletes under a quota update the data of its usage node but not that node's stat")
     func moves() {
         var tree = tree()
         let stat = tree.stored(usage)
@@ -59,13 +59,13 @@ import Testing
                 })
     }
 
-    @Test("Nobody hears of usage")
+    @Test("Updating a quota's usage node produces no watch event")
     func silent() {
         var tree = tree()
         #expect(tree.apply(20, Make.create("/a/b/d")) == [.created("/a/b/d", acl: nil, parentACL: nil)])
     }
 
-    @Test("The deepest quota counts")
+    @Test("With nested quotas, a change counts only towards the deepest quota above it")
     func nested() {
         var tree = tree()
         tree.apply(20, Make.create("/zookeeper/quota/a/zookeeper_limits", Array("count=1,bytes=1".utf8)))
@@ -80,7 +80,7 @@ import Testing
         #expect(tree.text(usage) == "count=3,bytes=5")
     }
 
-    @Test("Deleting the limits ends the quota")
+    @Test("Deleting a quota's limits node stops the tracking of its usage")
     func ends() {
         var tree = tree()
         tree.apply(20, .delete(path: limits))
@@ -89,7 +89,7 @@ import Testing
         #expect(tree.text(usage) == "count=2,bytes=5")
     }
 
-    @Test("A quota on the root never counts")
+    @Test("A quota on the root node is ignored")
     func root() {
         var tree = DataTree()
         tree.apply(1, Make.create("/zookeeper/quota/zookeeper_limits", Array("count=0,bytes=0".utf8)))
@@ -99,7 +99,7 @@ import Testing
         #expect(tree.text("/zookeeper/quota/zookeeper_stats") == "")
     }
 
-    @Test("Hard limits stop what goes beyond them, soft ones nothing")
+    @Test("A write beyond a hard quota limit is a violation, and one beyond a soft limit is not")
     func hardLimits() {
         let soft = tree("count=1,bytes=1")
         #expect(!soft.quotaViolation(adding: 1000, nodes: 1000, at: "/a/b/x"))
@@ -112,7 +112,7 @@ import Testing
         #expect(!hard.quotaViolation(adding: .min, nodes: .min, at: "/a/b"))
     }
 
-    @Test("Usage is computed anew when a snapshot is loaded")
+    @Test("Quota usage is recomputed when a snapshot is loaded")
     func loaded() {
         var tree = tree()
         tree.apply(20, .setData(path: usage, data: Array("count=77,bytes=88".utf8), version: 1))
@@ -130,7 +130,7 @@ import Testing
         #expect(loaded.quotaPath(above: "/a/b/c") == "/a/b")
     }
 
-    @Test("Usage that was changed while a snapshot was written stands in it as it was")
+    @Test("A snapshot records the quota usage as of its start, even if the usage changes while it is written")
     func snapshot() {
         var tree = tree()
         _ = tree.beginSnapshot()
@@ -145,7 +145,7 @@ import Testing
         #expect(texts == ["count=2,bytes=5"])
     }
 
-    @Test("Text that makes no sense is no limit")
+    @Test("Unparsable quota text sets no limit, and unparsable usage causes no violation")
     func nonsense() {
         for text in ["", ",;,", "count", "count=x,bytes=99999999999999999999", "=5", "\u{0}"] {
             let limits = QuotaLimits(parsing: Array(text.utf8))

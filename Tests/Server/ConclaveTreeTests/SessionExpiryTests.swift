@@ -8,7 +8,8 @@ import Testing
     private let session = SessionID(rawValue: 7)
 
     @Test(
-        "A session ends at the end of the bucket in which its timeout falls", arguments: [1, 7, 100, 3000] as [Int64])
+        "A session expires at the end of the bucket in which its timeout falls",
+        arguments: [1, 7, 100, 3000] as [Int64])
     func boundaries(width: Int64) {
         for now in [0, 1, width - 1, width, width + 1, 10 * width, 12_345] {
             for timeout in [0, 1, width - 1, width, 2 * width, 2 * width + 1, 10_000] {
@@ -26,7 +27,7 @@ import Testing
         }
     }
 
-    @Test("A touch gives the full timeout again, and costs no work before the old end")
+    @Test("Touching a session restarts its timeout without moving the next sweep before the old deadline")
     func touch() {
         var expiry = SessionExpiry(bucketMilliseconds: 100)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(0))
@@ -42,7 +43,7 @@ import Testing
         #expect(!isStillKnown)
     }
 
-    @Test("A touch of the past changes nothing")
+    @Test("Touching a session with an earlier time does not change its expiry")
     func pastTouch() {
         var expiry = SessionExpiry(bucketMilliseconds: 100)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(500))
@@ -51,7 +52,7 @@ import Testing
         #expect(expiry.end(of: session) == at(1600))
     }
 
-    @Test("A late sweep expires what is due and nothing that was touched")
+    @Test("A late sweep expires every overdue session but not one that was touched meanwhile")
     func lateSweep() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in 1...50 as ClosedRange<Int64> {
@@ -63,7 +64,7 @@ import Testing
         #expect(expiry.end(of: SessionID(rawValue: 3)) == at(330))
     }
 
-    @Test("What expires together comes sorted, ids with the top bit last")
+    @Test("Sessions that expire together are returned in order of their unsigned ids")
     func sorted() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in [5, -1, 3, .min, 4] as [Int64] {
@@ -72,7 +73,7 @@ import Testing
         #expect(expiry.expire(now: at(20)).map(\.rawValue) == [3, 4, 5, .min, -1])
     }
 
-    @Test("A removed session does not end, not even when it is added again")
+    @Test("A session that is removed and added again does not expire at its old deadline")
     func removed() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         expiry.add(session, timeoutMilliseconds: 10, now: at(0))
@@ -83,7 +84,7 @@ import Testing
         #expect(expiry.expire(now: at(110)) == [session])
     }
 
-    @Test("Adding a session once more changes its timeout, shorter or longer")
+    @Test("Adding a session again replaces its timeout, whether the new one is shorter or longer")
     func readded() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         expiry.add(session, timeoutMilliseconds: 1000, now: at(0))
@@ -93,7 +94,7 @@ import Testing
         #expect(expiry.expire(now: at(2000)).isEmpty)
     }
 
-    @Test("A session that is added again for every ping comes due only once per timeout")
+    @Test("A session that is added again on every ping causes at most one sweep per timeout")
     func pinged() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         var wakeUps = 0
@@ -107,7 +108,7 @@ import Testing
         #expect(wakeUps <= 10)
     }
 
-    @Test("A new leader gives every session its full timeout")
+    @Test("Restarting session expiry, as a new leader does, gives every session its full timeout")
     func restart() {
         var expiry = SessionExpiry(bucketMilliseconds: 10)
         for number in 1...5 as ClosedRange<Int64> {
@@ -118,7 +119,7 @@ import Testing
         #expect(expiry.expire(now: at(1110)).count == 5)
     }
 
-    @Test("Absurd numbers neither trap nor expire anybody early")
+    @Test("Extreme timeouts, times and bucket widths neither trap nor expire a session early")
     func absurd() {
         var expiry = SessionExpiry(bucketMilliseconds: 0)
         expiry.add(session, timeoutMilliseconds: .max, now: at(5))
@@ -134,7 +135,9 @@ import Testing
         #expect(large.expire(now: at(1_000_000)).isEmpty)
     }
 
-    @Test("Random use agrees with a list of last touches", arguments: 0..<4 as Range<UInt64>)
+    @Test(
+        "Session expiry matches a simple model under random adds, removals, touches and sweeps",
+        arguments: 0..<4 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var expiry = SessionExpiry(bucketMilliseconds: 50)

@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test(
-        "The file holds exactly the tree at the beginning, whatever happens meanwhile",
+        "A snapshot holds exactly the tree as of its start, whatever changes while it is written",
         arguments: 0..<16 as Range<UInt64>)
     func exact(seed: UInt64) {
         var generator = TransactionGenerator(seed: seed)
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test("The loaded tree goes on like the one that wrote the file")
+    @Test("A tree loaded from a snapshot stays identical to the original under further transactions")
     func goesOn() {
         var generator = TransactionGenerator(seed: 5)
         generator.touchesBuiltIn = false
@@ -92,7 +92,7 @@ import Testing
                 == loaded.expiredNodes(now: WallTime(milliseconds: .max), neverUsedMilliseconds: 1))
     }
 
-    @Test("A slice ends with the node that reaches its limit")
+    @Test("A snapshot is produced in slices that end at the byte limit and together contain every node")
     func slices() {
         var tree = DataTree()
         for zxid in 1...100 {
@@ -115,7 +115,7 @@ import Testing
         #expect(!hasMore)
     }
 
-    @Test("A snapshot that is given up leaves nothing behind, a new one starts anew")
+    @Test("After a snapshot is cancelled, the next snapshot holds the tree as of its own start")
     func cancel() {
         var tree = DataTree()
         tree.apply(1, Make.create("/a", [1]))
@@ -132,7 +132,7 @@ import Testing
         #expect(!data.contains([3]))
     }
 
-    @Test("Sessions in the plan are sorted and those of the beginning")
+    @Test("A snapshot lists the sessions that were open at its start, sorted by unsigned id")
     func sessions() {
         var tree = DataTree()
         for (zxid, session) in [5, -1, 3].enumerated() {

@@ -10,7 +10,7 @@ import Testing
         return options
     }
 
-    @Test("A fresh tree has the digest of a fresh reference")
+    @Test("A new tree has the same digest as a new tree of Apache's server")
     func freshDigest() {
         let tree = DataTree()
         #expect(tree.digest == 1_371_985_504)
@@ -18,14 +18,14 @@ import Testing
         #expect(TreeImage(tree).computedDigest == tree.digest)
     }
 
-    @Test("An empty database loads as a fresh tree")
+    @Test("Apache's snapshot of an empty database loads as a new tree")
     func emptySnapshot() throws {
         let (tree, problems) = try Vectors.tree("snapshot.0", zxid: 0, options: options)
         #expect(problems.isEmpty)
         #expect(TreeImage(tree) == TreeImage(DataTree(options: options)))
     }
 
-    @Test("Replaying the log on the empty database gives the tree of the later snapshot, with every digest on the way")
+    @Test("Replaying Apache's log on its empty snapshot matches every logged digest and its later snapshot")
     func replay() throws {
         var (tree, _) = try Vectors.tree("snapshot.0", zxid: 0, options: options)
         let transactions = try Vectors.transactions("log.1")
@@ -44,7 +44,7 @@ import Testing
         #expect(tree.text("/zookeeper/quota/a/zookeeper_stats") == "count=3,bytes=6")
     }
 
-    @Test("Replaying the whole log once more over its end changes nothing that lasts")
+    @Test("Replaying Apache's log over the snapshot that already contains it leaves the tree unchanged")
     func replayTwice() throws {
         var (tree, _) = try Vectors.tree("snapshot.15", zxid: 0x15, options: options)
         let before = TreeImage(tree)
@@ -55,7 +55,7 @@ import Testing
         #expect(tree.sessions == before.sessions)
     }
 
-    @Test("A digest that does not fit is told with both values")
+    @Test("A transaction whose digest differs from the tree's is reported with both values")
     func mismatch() {
         var tree = DataTree()
         var effects = TreeEffects()
@@ -79,7 +79,7 @@ import Testing
         var id: String
     }
 
-    @Test("Credentials of the digest scheme give the reference's ids")
+    @Test("Digest credentials yield the same ids as in Apache's server")
     func digestIdentities() throws {
         for entry in try Vectors.computed("digest_auth", as: [DigestCase].self) {
             let identities = AccessControl.authenticate(
@@ -93,7 +93,7 @@ import Testing
         var ephemeralOwner: String
     }
 
-    @Test("Times to live are stored as the reference stores them and shown to nobody")
+    @Test("A TTL is stored in the owner field as by Apache's server, and the node's stat shows no owner")
     func timesToLive() throws {
         for (number, entry) in try Vectors.computed("ttl_owner", as: [OwnerCase].self).enumerated() {
             var tree = DataTree(options: options)
@@ -112,7 +112,7 @@ import Testing
         var matches: Bool
     }
 
-    @Test("Addresses match as the reference matches them")
+    @Test("IPv4 ACL entries are validated and matched as by Apache's server")
     func addresses() throws {
         // The vectors are of 3.8.0; IPv6 is valid since 3.9.4.
         for entry in try Vectors.computed("ip_match", as: [AddressCase].self) where !entry.acl.contains(":") {
@@ -133,7 +133,7 @@ import Testing
         var byteHard: Int64
     }
 
-    @Test("Quota texts are read and written as the reference does")
+    @Test("Quota text is parsed and formatted as by Apache's server")
     func quotaTexts() throws {
         for entry in try Vectors.computed("stats_track", as: [QuotaCase].self) {
             let limits = QuotaLimits(parsing: Array(entry.in.utf8))

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveTree
 import Testing
 
-/// Who hears of what.
+/// Which watchers are notified of which changes.
 @Suite struct WatchTests {
     private let change = TreeEffects.Effect.dataChanged("/a", acl: nil)
     private let creation = TreeEffects.Effect.created("/a", acl: nil, parentACL: nil)
@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test("Every mode hears what it should, for every kind of change, alone and together with the others")
+    @Test("Every combination of watch modes fires and is consumed correctly on a create, a data change and a delete")
     func exhaustive() {
         // What one connection with some set of modes on /a hears and keeps. Recursive watches on / and on /a differ
         // only in hearing of the siblings, so both stand for "above or at".
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test("The parent's watchers hear that children changed, recursive ones do not")
+    @Test("Child and persistent watches on a parent get childrenChanged, and recursive watches do not")
     func children() {
         for bits in 0..<16 as Range<UInt8> {
             let modes = WatchModes(rawValue: bits)
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test("The node's event comes before the parent's, receivers ascend")
+    @Test("A node's watch event precedes its parent's, and the watchers of each are in ascending order")
     func order() {
         var table = WatchTable()
         for watcher in [9, 2, 5, 7] as [UInt64] {
@@ -72,7 +72,7 @@ import Testing
         #expect(table.isEmpty)
     }
 
-    @Test("A connection that watches a node and, recursively, those above it hears once")
+    @Test("A connection that watches a node directly and through recursive watches above it gets one event")
     func once() {
         var table = WatchTable()
         for path in ["/", "/a", "/a/b"] as [NodePath] { _ = table.add(path, .recursive, for: 1) }
@@ -83,7 +83,7 @@ import Testing
         #expect(fire(&table, effect) == ["deleted /a/b: 1 2"])
     }
 
-    @Test("A standard watch beside a persistent one takes nothing from it")
+    @Test("A persistent watch keeps firing after a one-time watch on the same path has fired")
     func modesCoexist() {
         var table = WatchTable()
         _ = table.add("/a", .persistent, for: 1)
@@ -92,7 +92,7 @@ import Testing
         #expect(table.modes("/a", for: 1) == .persistent)
     }
 
-    @Test("Events say who may see them")
+    @Test("A watch event carries the ACL of the node that it is about")
     func lists() {
         var table = WatchTable()
         _ = table.add("/a", .data, for: 1)
@@ -107,7 +107,7 @@ import Testing
         #expect(output.events.map(\.acl) == [secret, .readOnly])
     }
 
-    @Test("Removal takes exactly the type that is named")
+    @Test("Removing a watch removes exactly the named watcher type, for that connection only")
     func removal() {
         for type in 1...5 as ClosedRange<Int32> {
             guard let modes = WatchModes(watcherType: type) else {
@@ -134,7 +134,7 @@ import Testing
         #expect(WatchModes(addWatchMode: 2) == nil)
     }
 
-    @Test("The empty path is the root")
+    @Test("The watch table treats the empty path as the root")
     func emptyPath() {
         var table = WatchTable()
         let isAdded = table.add(Span(), .data, for: 1)
@@ -145,7 +145,7 @@ import Testing
         #expect(fire(&table, .dataChanged("/", acl: nil)) == ["dataChanged /: 1"])
     }
 
-    @Test("The limit holds for paths, not for modes, and what is above it leaves nothing behind")
+    @Test("The watch limit per connection counts paths, not modes, and a refused watch leaves no entry")
     func limit() {
         var table = WatchTable(budget: .paths(3))
         let paths: [NodePath] = ["/1", "/2", "/3", "/4"]
@@ -165,7 +165,9 @@ import Testing
         #expect(none.isEmpty)
     }
 
-    @Test("The count of entries follows every way in which modes come and go", arguments: UInt8(1)...15, UInt8(1)...15)
+    @Test(
+        "The watch table's entry count stays correct as modes are added, removed and triggered",
+        arguments: UInt8(1)...15, UInt8(1)...15)
     func entries(first: UInt8, second: UInt8) {
         let (path, other): (NodePath, _) = ("/a", WatchModes(rawValue: second))
         var output = WatchNotifications()
@@ -184,7 +186,7 @@ import Testing
         }
     }
 
-    @Test("Summaries are sorted and look at the data table")
+    @Test("Watch summaries are sorted and leave out child-only watches")
     func summaries() {
         var table = WatchTable()
         _ = table.add("/b", .data, for: 2)
@@ -199,7 +201,7 @@ import Testing
         #expect(table.entryCount == 5)
     }
 
-    @Test("After a reconnection each list is evaluated as it should be")
+    @Test("Restoring watches after a reconnection fires the missed events and registers the other watches again")
     func restoration() {
         var tree = DataTree()
         tree.apply(1, Make.create("/old"))
@@ -228,7 +230,7 @@ import Testing
         #expect(table.restore(request, for: 1, tree: tree).events.first?.acl == .readOnly)
     }
 
-    @Test("A zxid exactly that of the change is no missed event")
+    @Test("A restored watch fires only for a change after the client's last zxid, not for one at that zxid")
     func restorationBoundary() {
         var tree = DataTree()
         tree.apply(5, Make.create("/a"))
@@ -239,7 +241,7 @@ import Testing
         }
     }
 
-    @Test("A restoration beyond the limit says so")
+    @Test("Restoring more watches than the limit allows reports the restoration as incomplete")
     func restorationLimit() {
         let tree = DataTree()
         var table = WatchTable(budget: .paths(1))
@@ -250,7 +252,9 @@ import Testing
         #expect(table.count == 1)
     }
 
-    @Test("Random use agrees with a plain model", arguments: 0..<6 as Range<UInt64>)
+    @Test(
+        "The watch table matches a simple model under random adds, removals and events",
+        arguments: 0..<6 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var table = WatchTable(budget: .paths(12))
@@ -295,7 +299,7 @@ import Testing
         #expect(table.summary == WatchTable.Summary())
     }
 
-    @Test("Watches are limited by the memory that they take, for each connection and for all")
+    @Test("Watches are limited by their memory use, per connection and in total")
     func memory() {
         var budget = WatchTable.Budget()
         budget.bytesPerWatcher = 2 * (WatchTable.watchOverheadBytes + 2)

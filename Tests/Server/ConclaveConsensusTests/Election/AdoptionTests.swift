@@ -28,7 +28,7 @@ struct AdoptionTests {
             configuration: Array(text.utf8))
     }
 
-    @Test("A newer configuration is adopted and the election begins anew, with the servers of that configuration")
+    @Test("A looking server adopts a newer configuration from a vote and restarts the election with its members")
     func adopts() throws {
         var machine = try machine()
         let newer = try EnsembleConfiguration(text: Self.three + "server.4=h4:1:2\nversion=6")
@@ -42,7 +42,7 @@ struct AdoptionTests {
         #expect(message.configuration == Array(newer.text.utf8))
     }
 
-    @Test("A newer version of the same servers is adopted without beginning anew")
+    @Test("A looking server adopts a newer configuration with the same members without restarting the election")
     func adoptsVersion() throws {
         var machine = try machine()
         let newer = try EnsembleConfiguration(text: Self.three + "version=6")
@@ -53,7 +53,7 @@ struct AdoptionTests {
     }
 
     @Test(
-        "Older, equal, unreadable and empty configurations are not adopted",
+        "A looking server does not adopt an older, equal, unreadable or empty configuration from a vote",
         arguments: ["server.1=h1:1:2\nversion=4", "server.9=h1:1:2\nversion=5", "rubbish", "", "version=7"])
     func refuses(text: String) throws {
         var machine = try machine()
@@ -62,7 +62,7 @@ struct AdoptionTests {
         #expect(machine.configuration.version == 5)
     }
 
-    @Test("Nothing is adopted from strangers, with reconfiguration off, or once a leader is found")
+    @Test("A vote's configuration is not adopted from an unlisted server, with reconfig off, or after the election")
     func onlyWhenAllowed() throws {
         let newer = Self.three + "version=6"
         var machine = try machine()
@@ -80,7 +80,7 @@ struct AdoptionTests {
         #expect(machine.configuration.version == 5)
     }
 
-    @Test("While a change is pending the old voters elect, and wait a while for news from the new ones")
+    @Test("During a pending reconfiguration the old voters elect a leader after waiting 200 ms for the new voters")
     func pendingChange() throws {
         var machine = try machine(pending: "server.1=h1:1:2\nserver.4=h4:1:2\nserver.5=h5:1:2\nversion=6")
         machine.start(zxid: Zxid(rawValue: 7), currentEpoch: 0, now: now)
@@ -97,7 +97,7 @@ struct AdoptionTests {
         #expect(machine.state == .leading)
     }
 
-    @Test("A server that another configuration makes an observer observes")
+    @Test("A voter that is reconfigured as an observer ends the election in the observing state")
     func roleChanges() throws {
         var machine = try machine()
         let next = try EnsembleConfiguration(text: "server.1=h1:1:2:observer\nserver.2=h2:1:2\nserver.3=h3:1:2")

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// What travels on election links, hostile bytes too: one event per line, with what is answered.
+/// The handshakes and votes on election connections, including malformed input and the limits on connections.
 struct ElectionLinkBytesTests: LinksConversation {
     var links: ElectionLinks
     var now = Instant(milliseconds: 5_000)
@@ -12,7 +12,7 @@ struct ElectionLinkBytesTests: LinksConversation {
 
     // MARK: Messages
 
-    @Test("Without a connection the newest message waits; a new connection begins with it")
+    @Test("Of the votes queued for a disconnected peer, only the newest is sent when the peer connects")
     mutating func newestWins() {
         dialAll()
         for round in 1...3 as ClosedRange<Int64> { links.send(vote(round), to: server(5), now: now) }
@@ -21,7 +21,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.reachable(server(5), true), .send(link(1), notification(3))])
     }
 
-    @Test("A new connection repeats the last message, unless that was forgotten")
+    @Test("A new election connection repeats the last vote, unless the sent messages were cleared")
     mutating func repeatsLast() {
         dialAll()
         accept(link(1), from: 5)
@@ -36,7 +36,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(2))])
     }
 
-    @Test("Handshake and messages may come in one piece or byte by byte")
+    @Test("An election handshake and votes are decoded the same in one piece and byte by byte")
     mutating func anyCut() {
         let all = handshake(5, "h5:3885") + notification(1) + notification(2)
         let expected: [ElectionLinkAction] = [
@@ -52,7 +52,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == expected)
     }
 
-    @Test("Messages that cannot be read are passed over")
+    @Test("An unreadable election message is skipped, and the vote after it is delivered")
     mutating func unreadableMessages() {
         accept(link(1), from: 5)
         _ = links.takeActions()
@@ -63,7 +63,7 @@ struct ElectionLinkBytesTests: LinksConversation {
     // MARK: Hostile bytes
 
     @Test(
-        "Impossible lengths close that connection and no other",
+        "An invalid frame length closes its election connection and no other",
         arguments: [[0, 0, 0, 0], [0, 8, 0, 1], [0xFF, 0xFF, 0xFF, 0xFF], [0x7F, 0xFF, 0xFF, 0xFF]] as [[UInt8]])
     mutating func badLengths(length: [UInt8]) {
         accept(link(1), from: 5)
@@ -78,7 +78,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.message(vote(3), from: server(4))])
     }
 
-    @Test("What is no handshake closes the connection; so does taking too long over one")
+    @Test("An election connection is closed if its handshake is invalid or does not finish in time")
     mutating func badHandshakes() {
         links.accepted(link(1), now: now)
         receive(Array("GET / HTTP/1.1\r\n".utf8).map { $0 | 0x80 }, on: link(1))
@@ -93,7 +93,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(2))])
     }
 
-    @Test("How long a handshake may take can be chosen")
+    @Test("An election connection without a handshake is closed after the configured handshake timeout")
     mutating func handshakeTime() throws {
         links = try Self.third(now: now) { $0.handshakeTimeoutMilliseconds = 70 }
         dialAll()
@@ -103,7 +103,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(1))])
     }
 
-    @Test("At most 64 connections may leave open who they are; the oldest goes")
+    @Test("When a 65th election connection awaits its handshake, the oldest one is closed")
     mutating func halfOpenLimit() {
         for number in 1...64 { links.accepted(link(UInt64(number)), now: now) }
         #expect(links.takeActions().isEmpty)
@@ -111,7 +111,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(1))])
     }
 
-    @Test("At most 64 servers may come that are not listed; those that left make room")
+    @Test("At most 64 unlisted servers may hold election connections, and a closed connection frees its slot")
     mutating func strangerLimit() {
         for number in 1...64 { accept(link(UInt64(number)), from: Int64(1_000 + number)) }
         #expect(links.takeActions().count == 64)
@@ -123,7 +123,7 @@ struct ElectionLinkBytesTests: LinksConversation {
         #expect(links.takeActions() == [.reachable(server(2_000), true)])
     }
 
-    @Test("Random bytes never trap and never leave more connections open than allowed")
+    @Test("Corrupted bytes on election connections never cause a trap or leave more connections open than allowed")
     mutating func randomBytes() {
         var random = SeededRandom(seed: 3)
         let pieces = [handshake(5, "h5:3885"), handshake(1, "h1:1"), notification(1), handshake(1_234, "x:1")]

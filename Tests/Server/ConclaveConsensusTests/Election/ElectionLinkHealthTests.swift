@@ -32,7 +32,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         .frame
     }
 
-    @Test("A proxy that accepts for a dead server is dialled once a second, and the log says so twice in five minutes")
+    @Test("A dead server behind a proxy that accepts is dialled once a second and logged twice in five minutes")
     mutating func deadBehindProxy() {
         dialAll()
         let end = now.advanced(byMilliseconds: 300_000)
@@ -57,7 +57,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(takeNotes() == ["server 2 is reachable again"])
     }
 
-    @Test("Knocks that were on their way do not replace the connection to a distant server")
+    @Test("Dial-back requests that were already in transit do not replace the connection to a distant server")
     mutating func lateKnocks() {
         connectToSecond()
         for number in UInt64(2)...10 {
@@ -71,14 +71,14 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(links.link(to: server(2)) == nil)
     }
 
-    @Test("The round trip is the shortest of the last answers, and an impossible stamp counts for nothing")
+    @Test("The round-trip time to a peer is the shortest of its recent heartbeats, ignoring impossible timestamps")
     mutating func roundTrip() {
         connectToSecond()
         for ago: Int64 in [900, 300, -50, 310, 1 << 40] { receive(pulse(isAnswer: true, ago: ago), on: link(1)) }
         #expect(links.monitor.roundTripMilliseconds(to: server(2)) == 300)
     }
 
-    @Test("A server that stops answering pulses counts as unreachable until it is heard")
+    @Test("A connected peer that stops answering heartbeats counts as unreachable until it answers again")
     mutating func hungPeer() {
         connectToSecond()
         receive(pulse(isAnswer: false), on: link(1))
@@ -90,7 +90,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(links.takeActions().contains(.reachable(server(2), true)))
     }
 
-    @Test("A server that knows no pulses gets one for each connection")
+    @Test("A peer that does not support election heartbeats is sent no further ones on the same connection")
     mutating func otherRelease() {
         connectToSecond()
         receive(notification(1), on: link(1))
@@ -99,7 +99,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(links.takeActions().isEmpty)
     }
 
-    @Test("A peer that speaks TLS is named as such, once")
+    @Test("TLS handshakes on a plaintext election port are logged once as a peer that speaks TLS")
     mutating func tls() {
         for number in UInt64(1)...5 {
             links.accepted(link(number), now: now)
@@ -108,7 +108,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(takeNotes().map { $0.contains("speaks TLS") } == [true])
     }
 
-    @Test("Settings that differ are told once")
+    @Test("A setting that differs between this server and a peer is logged once, with both values")
     mutating func settings() {
         connectToSecond()
         var settings = MemberSettings()
@@ -118,7 +118,7 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(notes.count == 1 && notes[0].contains("conclave.leaderTimeout is 4000 ms there and 0 ms here"))
     }
 
-    @Test("A pulse that is cut is none, bytes behind one are passed over, and no release takes one for a vote")
+    @Test("A heartbeat frame is rejected if truncated, ignores trailing bytes, and is no valid vote or repair message")
     func codec() throws {
         let frame = pulse(isAnswer: true)
         for end in 4..<frame.count { #expect(throws: DecodingError.self) { try PeerHeartbeat(frame, in: 4..<end) } }

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// Who dials and who keeps which connection: one event per line, with what is answered.
+/// Which server dials which peer on the election port, and which of two connections is kept.
 struct ElectionLinksTests: LinksConversation {
     var links: ElectionLinks
     var now = Instant(milliseconds: 5_000)
@@ -12,7 +12,7 @@ struct ElectionLinksTests: LinksConversation {
 
     // MARK: Dialling
 
-    @Test("At the start every other voter is dialled, and no observer")
+    @Test("At startup a server dials the election port of every other voter, and of no observer")
     mutating func dialsVoters() {
         #expect(links.nextDeadline == now)
         links.tick(now: now)
@@ -22,14 +22,14 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.nextDeadline == .distantFuture)
     }
 
-    @Test("A connection to a smaller id begins with the handshake and is kept")
+    @Test("An election connection dialled to a smaller server id starts with the handshake and is kept")
     mutating func keepsSmaller() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
         #expect(links.takeActions() == [.send(link(1), handshake(3, "h3:3883")), .reachable(server(2), true)])
     }
 
-    @Test("A connection to a greater id is a knock: handshake, then closed; it knocks again until it is dialled")
+    @Test("A connection dialled to a greater server id is closed after the handshake and retried after 50 ms")
     mutating func knocks() {
         dialAll()
         links.dialled(link(1), to: server(4), now: now)
@@ -40,7 +40,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.takeActions().count == 1)
     }
 
-    @Test("No knock goes out when the greater id dialled meanwhile")
+    @Test("A dialled connection is closed without a handshake if the peer with the greater id connected meanwhile")
     mutating func crossedKnock() {
         dialAll()
         accept(link(7), from: 4)
@@ -49,7 +49,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(1))])
     }
 
-    @Test("Tries that fail are repeated after 10, 20, 40 ms and so on up to a second, and reported once")
+    @Test("Failed election dials are retried with a backoff from 10 ms to one second, and logged once")
     mutating func retries() {
         dialAll()
         var waits: [Int64] = []
@@ -67,7 +67,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(waits == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000, 1_000])
     }
 
-    @Test("A lost connection is dialled at once by the greater id, and after 50 ms by the smaller")
+    @Test("A lost election connection is redialled at once by the greater id, and after 50 ms by the smaller")
     mutating func redials() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
@@ -83,7 +83,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.nextDeadline == now.advanced(byMilliseconds: 50))
     }
 
-    @Test("On request everybody who is not connected is dialled at once")
+    @Test("connectAll immediately redials the voters whose dials had failed, but not a connected voter")
     mutating func connectAll() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
@@ -96,7 +96,7 @@ struct ElectionLinksTests: LinksConversation {
 
     // MARK: Accepting
 
-    @Test("A connection from a greater id is kept and takes the place of an older one")
+    @Test("An election connection from a greater server id is kept and replaces the older connection")
     mutating func keepsGreater() {
         dialAll()
         accept(link(1), from: 5)
@@ -109,7 +109,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.takeActions() == [.message(vote(1), from: server(5))])
     }
 
-    @Test("A knock of a smaller id is closed and answered by dialling, at the listed and the announced address")
+    @Test("A connection from a smaller server id is closed and dialled back at its listed and announced addresses")
     mutating func dialsBack() {
         links.dialFailed(server(2), reason: "refused", now: now)
         _ = links.takeActions()
@@ -124,7 +124,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(2))])
     }
 
-    @Test("A knock replaces a connection that the other side has given up, but not one that is just being made")
+    @Test("A dial-back request replaces an existing election connection, unless that connection is brand new")
     mutating func staleConnections() {
         dialAll()
         links.dialled(link(1), to: server(2), now: now)
@@ -141,7 +141,7 @@ struct ElectionLinksTests: LinksConversation {
             ])
     }
 
-    @Test("A server with the own id is refused")
+    @Test("An election connection from a peer that claims this server's id is closed")
     mutating func ownID() {
         accept(link(1), from: 3)
         let actions = links.takeActions()
@@ -149,7 +149,7 @@ struct ElectionLinksTests: LinksConversation {
         #expect(actions.count == 2)
     }
 
-    @Test("A server that is not listed is dialled back where it says, and can be written to")
+    @Test("An unlisted server can be sent votes, and is dialled back at its announced address if its id is smaller")
     mutating func strangers() {
         accept(link(1), from: 2_000, "10.0.0.9:5")
         #expect(links.takeActions() == [.reachable(server(2_000), true)])
@@ -163,16 +163,14 @@ struct ElectionLinksTests: LinksConversation {
         #expect(links.takeActions() == [.close(link(3))])
     }
 
-    @Test("Anonymous observers get negative ids of their own and keep their connections")
+    @Test("Anonymous observers get distinct negative ids and keep their election connections")
     mutating func anonymous() {
         accept(link(1), from: .max)
         accept(link(2), from: .max)
         #expect(links.takeActions() == [.reachable(server(-1), true), .reachable(server(-2), true)])
     }
 
-    @Test(
-        "An observer is not dialled when its connection is gone, unless there is a message for it and its id is smaller"
-    )
+    @Test("A disconnected observer is dialled only if a message waits for it and its id is smaller")
     mutating func observers() throws {
         accept(link(1), from: 9)
         _ = links.takeActions()

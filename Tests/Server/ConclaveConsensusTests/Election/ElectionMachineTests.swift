@@ -12,7 +12,7 @@ struct ElectionMachineTests: ElectionConversation {
 
     // MARK: Rounds
 
-    @Test("A new election sends the own vote to every other voter, in order")
+    @Test("A server that starts an election sends its own vote to every other voter, in order of id")
     mutating func firstBroadcast() {
         start(zxid: 7, epoch: 2)
         let sent = machine.takeActions()
@@ -20,7 +20,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.nextDeadline == now.advanced(byMilliseconds: 200))
     }
 
-    @Test("A greater round with a worse vote: that round, the own vote, everybody is told, what was counted is void")
+    @Test("A worse vote from a later round makes a server join that round, drop its tally and broadcast its own vote")
     mutating func greaterRoundWorse() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 5, zxid: 8, round: 5, from: 5)
@@ -36,7 +36,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("A greater round with a better vote: that round and that vote")
+    @Test("A better vote from a later round makes a server join that round and broadcast that vote")
     mutating func greaterRoundBetter() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 2, zxid: 8, round: 7, from: 2)
@@ -44,7 +44,7 @@ struct ElectionMachineTests: ElectionConversation {
             machine.takeActions() == [1, 2, 3, 5].map { message(.looking, leader: 2, zxid: 8, round: 7).to($0) })
     }
 
-    @Test("A greater round is compared with the own vote and not with what was adopted before")
+    @Test("A vote from a later round is compared with the server's own vote, not with the one it had adopted")
     mutating func greaterRoundForgets() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 5, zxid: 9, round: 5, from: 5)
@@ -53,21 +53,21 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.takeActions().first == message(.looking, leader: 3, zxid: 8, round: 7).to(1))
     }
 
-    @Test("A smaller round counts for nothing; its sender is told the own proposal and round")
+    @Test("A vote from an earlier round is ignored, and its sender is sent the current vote and round")
     mutating func smallerRound() {
         start(zxid: 7, round: 7)
         hear(.looking, leader: 2, zxid: 99, round: 5, from: 2)
         #expect(machine.takeActions() == [message(.looking, leader: 4, zxid: 7, round: 7).to(2)])
     }
 
-    @Test("The same round, better: adopted and told to everybody")
+    @Test("A better vote from the same round is adopted and sent to every other voter")
     mutating func sameRoundBetter() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 2, zxid: 8, round: 5, from: 2)
         #expect(machine.takeActions().count == 4)
     }
 
-    @Test("The same round, worse: recorded, and its sender, which may have missed the first message, told once")
+    @Test("The sender of a worse vote in the same round is sent the current vote, but only once")
     mutating func sameRoundWorse() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 2, zxid: 6, round: 5, from: 2)
@@ -76,7 +76,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.takeActions().isEmpty)
     }
 
-    @Test("Who stands aside votes for the best of the others, however long the own log is")
+    @Test("A server that declines to lead votes for the best other candidate, even if its own log is longer")
     mutating func standsAside() {
         machine.start(zxid: Zxid(rawValue: 99), currentEpoch: 2, standsAside: true, now: now)
         _ = machine.takeActions()
@@ -87,7 +87,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.takeActions().first == message(.looking, leader: 3, zxid: 7, round: 1).to(1))
     }
 
-    @Test("The last round there can be does not trap")
+    @Test("The election round stays at its maximum value instead of overflowing")
     mutating func lastRound() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 2, zxid: 6, round: .max, from: 2)
@@ -98,7 +98,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.round == .max)
     }
 
-    @Test("Votes for somebody without a vote, and votes of servers without a database, count for nothing")
+    @Test("Votes for a non-voter, and votes from a server without a database, are ignored")
     mutating func votesForNobody() {
         start(zxid: 7, round: 5)
         for candidate in [9, 77, .min] as [Int64] {
@@ -111,7 +111,7 @@ struct ElectionMachineTests: ElectionConversation {
 
     // MARK: Joining
 
-    @Test("Followers of a leader that has not said so itself are not enough")
+    @Test("A server joins a leader that a quorum follows only after that leader itself says that it leads")
     mutating func leaderIsSilent() {
         start(zxid: 7, round: 1)
         hear(.following, leader: 3, zxid: 9, round: 6, epoch: 4, from: 1)
@@ -123,14 +123,14 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.round == 6)
     }
 
-    @Test("A leader alone is not enough")
+    @Test("A server keeps looking when it hears from a leader but from none of its followers")
     mutating func leaderAlone() {
         start(zxid: 7, round: 1)
         hear(.leading, leader: 3, zxid: 9, round: 6, epoch: 4, from: 3)
         #expect(machine.state == .looking)
     }
 
-    @Test("Settled votes with different rounds and zxids count together, those of different epochs do not")
+    @Test("Votes for an established leader form a quorum across rounds and zxids, but not across epochs")
     mutating func settledVotes() {
         start(zxid: 7, round: 1)
         hear(.following, leader: 3, zxid: 9, round: 6, epoch: 4, from: 1)
@@ -141,7 +141,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.leader == ServerID(rawValue: 3))
     }
 
-    @Test("In its own round the epochs of settled votes may differ")
+    @Test("Votes for an established leader in the server's own round form a quorum even if their epochs differ")
     mutating func sameRoundSettled() {
         start(zxid: 7, round: 6)
         hear(.following, leader: 3, zxid: 9, round: 6, epoch: 4, from: 1)
@@ -150,7 +150,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.leader == ServerID(rawValue: 3))
     }
 
-    @Test("A server that everybody in its round follows leads; in another round it does not")
+    @Test("A server leads if a quorum follows it in its own election round, but not in another round")
     mutating func followedUnknowingly() {
         start(zxid: 7, round: 6)
         for server in [1, 2, 3] as [Int64] { hear(.following, leader: 4, zxid: 7, round: 9, from: server) }
@@ -159,7 +159,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("A leader that is gone no longer vouches for itself")
+    @Test("A server does not join a leader that has become unreachable, even if a quorum follows that leader")
     mutating func leaderGone() {
         start(zxid: 7, round: 1)
         hear(.leading, leader: 3, zxid: 9, round: 6, epoch: 4, from: 3)
@@ -170,7 +170,7 @@ struct ElectionMachineTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("A server that observes has nothing to say about who leads")
+    @Test("Votes in the observing state do not count towards the quorum of an established leader")
     mutating func observersSayNothing() {
         start(zxid: 7, round: 1)
         hear(.leading, leader: 3, zxid: 9, round: 6, from: 3)

@@ -156,7 +156,7 @@ struct ElectionNetworkTests {
     ]
 
     @Test(
-        "Under faults an epoch has one leader and acknowledged writes stay; after them everybody follows one",
+        "Under network faults each epoch has one leader, no acknowledged write is lost, and the servers converge",
         arguments: 0..<24)
     func faults(seed: Int) throws {
         var run = try Run(Self.ensembles[seed % Self.ensembles.count], seed: UInt64(seed))
@@ -182,7 +182,9 @@ struct ElectionNetworkTests {
         #expect(!run.acknowledged.isEmpty)
     }
 
-    @Test("A killed leader is replaced within ten times the network's delay", arguments: [3, 5, 7])
+    @Test(
+        "The survivors agree on a new leader within 10 ms of noticing that the old one was killed",
+        arguments: [3, 5, 7])
     func failover(size: Int) throws {
         let text = (1...size).map { "server.\($0)=h:1:2\n" }.joined()
         for seed in 0..<5 as Range<UInt64> {
@@ -208,7 +210,7 @@ struct ElectionNetworkTests {
         }
     }
 
-    @Test("Servers started together agree within a tenth of a second", arguments: 0..<8)
+    @Test("Five servers that start together agree on a leader within 100 ms", arguments: 0..<8)
     func coldStart(seed: Int) throws {
         var network = ElectionNetwork(
             configuration: try EnsembleConfiguration(text: Self.ensembles[1]), seed: UInt64(seed))

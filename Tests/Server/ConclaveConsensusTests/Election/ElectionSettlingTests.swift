@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// When one server settles and what it tells others: one event per line, with what it answers.
+/// When a server ends its election, and what it then tells the other servers.
 struct ElectionSettlingTests: ElectionConversation {
     var machine: ElectionMachine
     var now = Instant(milliseconds: 1_000)
@@ -12,7 +12,7 @@ struct ElectionSettlingTests: ElectionConversation {
 
     // MARK: Settling
 
-    @Test("While others may still vote a quorum waits, at least 20 ms and three times as long as it took")
+    @Test("A vote with a quorum waits for better votes three times as long as the election took, from 20 to 200 ms")
     mutating func finalWait() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 4, zxid: 7, round: 5, from: 1)
@@ -38,7 +38,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("A better vote that comes in time puts the decision off, a worse one does not")
+    @Test("A better vote during the final wait postpones the end of the election, and a worse vote does not")
     mutating func votesDuringFinalWait() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 4, zxid: 7, round: 5, from: 1)
@@ -55,7 +55,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.leader == ServerID(rawValue: 5))
     }
 
-    @Test("A decision falls at once when every voter that can be reached agrees")
+    @Test("An election ends at once when every reachable voter agrees on a candidate that has a quorum")
     mutating func unanimous() {
         start(zxid: 7, round: 5)
         for server in [3, 5] as [Int64] { machine.peerReachable(ServerID(rawValue: server), false, now: now) }
@@ -65,7 +65,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("A decision falls at once when the last one that was waited for is gone")
+    @Test("An election ends at once when the last voter that it was waiting for becomes unreachable")
     mutating func lastOneLeaves() {
         start(zxid: 7, round: 5)
         machine.peerReachable(ServerID(rawValue: 3), false, now: now)
@@ -76,7 +76,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("Without an answer the vote goes out again after 200, 400, 800 ms and so on up to a minute")
+    @Test("An unanswered vote is resent with a backoff that doubles from 200 ms up to one minute")
     mutating func resending() {
         start(zxid: 7, round: 5)
         var waits: [Int64] = []
@@ -96,7 +96,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(!machine.takeActions().contains(.connectAll))
     }
 
-    @Test("A new leader tells those that voted, which ends their waiting")
+    @Test("A newly elected leader notifies its voters, and that notification ends a voter's final wait")
     mutating func leaderTells() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 4, zxid: 7, round: 5, from: 1)
@@ -116,7 +116,7 @@ struct ElectionSettlingTests: ElectionConversation {
 
     // MARK: Answering
 
-    @Test("A settled server answers who looks, with its state, and says nothing to the others")
+    @Test("A follower answers a looking server with its leader, and does not answer servers that follow or lead")
     mutating func settledAnswers() {
         settleOnThree()
         hear(.looking, leader: 2, zxid: 99, round: 80, epoch: 80, from: 2)
@@ -127,7 +127,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.round == 6)
     }
 
-    @Test("Who was answered before the leader served is told its epoch when it does, once")
+    @Test("A server that was answered before the new epoch was known is sent the updated vote once")
     mutating func epochIsPassedOn() {
         settleOnThree()
         hear(.looking, leader: 2, zxid: 9, round: 1, from: 2)
@@ -138,7 +138,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.takeActions().isEmpty)
     }
 
-    @Test("A leader reports voters that look, a follower that its leader looks elsewhere")
+    @Test("The election reports a looking voter to a leader, and a leader that is looking again to its follower")
     mutating func reports() {
         settleOnThree()
         hear(.looking, leader: 3, zxid: 9, round: 6, from: 3)
@@ -159,7 +159,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.takeActions().contains(.lookingSeen(ServerID(rawValue: 2))))
     }
 
-    @Test("Who has no vote is answered, at most ten times a second, and told when the election is over")
+    @Test("A non-voter is answered at most once per 100 ms and is notified when the election ends")
     mutating func nonVoters() {
         start(zxid: 7, round: 1)
         _ = machine.takeActions()
@@ -177,7 +177,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(machine.takeActions().last == message(.following, leader: 3, zxid: 9, round: 6).to(9))
     }
 
-    @Test("Servers without a vote do not answer each other")
+    @Test("An observer casts an empty vote and does not answer the vote of another observer")
     func observersAreSilent() throws {
         var observer = ElectionMachine(
             options: EnsembleOptions(myID: ServerID(rawValue: 9)),
@@ -191,7 +191,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(observer.takeActions().isEmpty)
     }
 
-    @Test("No more than 256 servers that ask are remembered")
+    @Test("At most 256 non-voters that asked during an election are notified of its result")
     mutating func manyAskers() {
         start(zxid: 7, round: 1)
         _ = machine.takeActions()
@@ -204,7 +204,7 @@ struct ElectionSettlingTests: ElectionConversation {
         #expect(told.count == 256)
     }
 
-    @Test("A designated leader is taken without an election")
+    @Test("A leader that a reconfiguration designates is accepted without an election")
     mutating func designated() {
         start(zxid: 7, round: 3)
         _ = machine.takeActions()

@@ -3,14 +3,16 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// What a server makes of leaders that are there already, and of the one that it has just lost.
+/// How a looking server treats leaders that are already elected, and the leader that it has just lost.
 struct EstablishedLeaderTests: ElectionConversation {
     var machine: ElectionMachine
     var now = Instant(milliseconds: 1_000)
 
     init() throws { machine = try Self.fourth() }
 
-    @Test("A server with borrowed files follows no leader that lacks what it has heard of", arguments: [7, 9])
+    @Test(
+        "A server on files copied from another server does not follow a leader that is behind a known voter",
+        arguments: [7, 9])
     mutating func borrowedFiles(leadersZxid: Int64) {
         machine.memory = .borrowed
         start(zxid: 7, epoch: 1)
@@ -23,7 +25,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == (leadersZxid == 9 ? .following : .looking))
     }
 
-    @Test("A server that joins the round and stands aside is told the proposal at once, and once")
+    @Test("A server that joins the round and declines to lead is sent the current vote at once, and only once")
     mutating func joinerStandsAside() {
         start(zxid: 7, epoch: 1, round: 6)
         for _ in 0..<2 { hear(.looking, leader: .min, zxid: .min, round: 6, epoch: .min, from: 5) }
@@ -33,7 +35,7 @@ struct EstablishedLeaderTests: ElectionConversation {
 
     // MARK: A leader that needs this server
 
-    @Test("A leader that lacks only this server gets it when nobody else was found for 200 ms")
+    @Test("A server joins a leader that needs only its vote for a quorum after 200 ms without another candidate")
     mutating func leaderLackingQuorum() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -47,7 +49,7 @@ struct EstablishedLeaderTests: ElectionConversation {
     }
 
     @Test(
-        "Such a leader that has given up meanwhile does not get it, whomever it votes for", arguments: [5, Int64.min])
+        "A server does not join a leader that needed its vote but has started looking again", arguments: [5, Int64.min])
     mutating func leaderInNeedHasGivenUp(vote: Int64) {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -57,7 +59,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("A leader that lacks more than this server does not get it")
+    @Test("A server does not join a leader that would lack a quorum even with its vote")
     mutating func leaderWithoutFollowers() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -65,7 +67,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("Followers alone say nothing about whether their leader is there")
+    @Test("A server does not complete the quorum of a leader that it has heard of only from followers")
     mutating func followersOfSomebody() {
         start(zxid: 7, epoch: 1, round: 6)
         for server in [1, 2] as [Int64] {
@@ -76,7 +78,8 @@ struct EstablishedLeaderTests: ElectionConversation {
     }
 
     @Test(
-        "A server that is ahead of such a leader would be sent away, and looks on", arguments: [(8, 1), (7, 2), (1, 2)])
+        "A server does not complete the quorum of a leader whose history is older than its own",
+        arguments: [(8, 1), (7, 2), (1, 2)])
     mutating func aheadOfTheLeader(zxid: Int64, epoch: Int64) {
         start(zxid: zxid, epoch: epoch, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -85,7 +88,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("Such a leader that cannot be reached any more is not waited for")
+    @Test("A server does not complete the quorum of a leader that has become unreachable")
     mutating func leaderInNeedIsGone() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -95,7 +98,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .looking)
     }
 
-    @Test("Servers that look find each other sooner than such a leader")
+    @Test("A quorum of looking servers takes precedence over a leader that needs this server's vote")
     mutating func othersComeFirst() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 7, round: 5, epoch: 1, from: 5)
@@ -108,7 +111,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("Of two that say they lead, the one with the newer history gets this server")
+    @Test("Of two leaders that each need this server's vote, the server joins the one with the newer history")
     mutating func twoLeaders() {
         start(zxid: 7, epoch: 1, round: 6)
         hear(.leading, leader: 5, zxid: 8, round: 5, epoch: 1, from: 5)
@@ -119,7 +122,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.leader == ServerID(rawValue: 3))
     }
 
-    @Test("An observer helps nobody to a quorum")
+    @Test("An observer does not join a leader that is one vote short of a quorum")
     func observer() throws {
         var observer = ElectionMachine(
             options: EnsembleOptions(myID: ServerID(rawValue: 9)),
@@ -145,13 +148,13 @@ struct EstablishedLeaderTests: ElectionConversation {
         for server in [1, 2, 3] as [Int64] { hear(.looking, leader: 4, zxid: 7, round: 1, epoch: 1, from: server) }
     }
 
-    @Test("The leader that was lost is not waited for, although it seems connected")
+    @Test("An election does not wait for the vote of the lost leader, even if it still appears connected")
     mutating func lostLeader() {
         lose(5)
         #expect(machine.state == .leading)
     }
 
-    @Test("Anybody else that seems connected is waited for")
+    @Test("An election waits 20 ms for the vote of a connected voter that is not the lost leader")
     mutating func noLostLeader() {
         lose(nil)
         #expect(machine.state == .looking)
@@ -159,7 +162,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("A lost leader that is heard counts like any other voter")
+    @Test("An election waits for the lost leader like any other voter once that server has sent a vote")
     mutating func lostLeaderComesBack() {
         for server in [1, 2, 3, 5] as [Int64] { machine.peerReachable(ServerID(rawValue: server), true, now: now) }
         machine.start(zxid: Zxid(rawValue: 7), currentEpoch: 1, lostLeader: ServerID(rawValue: 5), now: now)
@@ -171,7 +174,7 @@ struct EstablishedLeaderTests: ElectionConversation {
         #expect(machine.state == .leading)
     }
 
-    @Test("The next election knows nothing of who was lost before")
+    @Test("The next election waits again for the vote of a leader that was lost before the previous one")
     mutating func lostLeaderIsForgotten() {
         lose(5)
         machine.start(zxid: Zxid(rawValue: 7), currentEpoch: 1, now: now)

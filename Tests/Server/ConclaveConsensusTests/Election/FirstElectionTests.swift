@@ -11,7 +11,7 @@ struct FirstElectionTests: ElectionConversation {
     init() throws { machine = try Self.fourth() }
 
     @Test(
-        "Only an empty server that begins with all voters waits for an absent one, until it is heard",
+        "Only an empty server that must bootstrap with all voters waits for an absent voter, until that one votes",
         arguments: [ElectionMachine.Memory.empty, .new, .whole], [true, false])
     mutating func absentVoter(_ memory: ElectionMachine.Memory, _ beginsWithAll: Bool) {
         (machine.memory, machine.beginsWithAllVoters) = (memory, beginsWithAll)
@@ -26,7 +26,7 @@ struct FirstElectionTests: ElectionConversation {
     }
 
     @Test(
-        "An empty server that begins with all voters does not complete the quorum of an empty leader",
+        "An empty server that must bootstrap with all voters does not complete the quorum of an empty leader",
         arguments: [1, 7] as [Int64], [true, false])
     mutating func emptyLeader(_ leadersRound: Int64, _ beginsWithAll: Bool) {
         (machine.memory, machine.beginsWithAllVoters) = (.empty, beginsWithAll)

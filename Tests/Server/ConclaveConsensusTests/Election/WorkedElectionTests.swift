@@ -27,7 +27,7 @@ struct WorkedElectionTests {
         #expect(states == [.following, .following, .leading, .following, .following])
     }
 
-    @Test("Of four servers whose leader dies the greatest id among the longest histories leads")
+    @Test("When the leader of four servers dies, the greatest id among the longest histories is elected")
     func leaderDies() throws {
         var table = try ElectionTable(voters: 4)
         table.start(1, 2, 4, zxid: 8, epoch: 1)
@@ -42,14 +42,14 @@ struct WorkedElectionTests {
         #expect(table.state(of: 2) == .leading)
     }
 
-    @Test("Of three servers started together the greatest id leads")
+    @Test("Three servers that start together elect the greatest id")
     func together() throws {
         var table = try ElectionTable(voters: 3)
         table.start(1, 2, 3)
         #expect((1...3).allSatisfy { table.leader(of: $0) == 3 })
     }
 
-    @Test("Two of three settle before the third is heard; it follows")
+    @Test("A server that starts after two of three have elected a leader follows that leader")
     func thirdIsLate() throws {
         var table = try ElectionTable(voters: 3)
         table.start(1, 2)
@@ -59,7 +59,7 @@ struct WorkedElectionTests {
         #expect((1...3).allSatisfy { table.leader(of: $0) == 2 })
     }
 
-    @Test("A newer epoch is worth more than a longer history")
+    @Test("A candidate with a newer epoch wins the election against one with a higher zxid")
     func epochBeatsZxid() throws {
         var table = try ElectionTable(voters: 3)
         table.silent = [1, 2, 3]
@@ -71,7 +71,7 @@ struct WorkedElectionTests {
         #expect((1...3).allSatisfy { table.leader(of: $0) == 2 })
     }
 
-    @Test("A server of weight 0 never leads, whatever it holds")
+    @Test("A server of weight 0 is not elected, even if it has the newest history")
     func weightZero() throws {
         var table = try ElectionTable(
             "server.1=h:1:2\nserver.2=h:1:2\nserver.3=h:1:2\ngroup.1=1:2:3\nweight.3=0")
@@ -83,7 +83,7 @@ struct WorkedElectionTests {
         #expect((1...3).allSatisfy { table.leader(of: $0) == 2 })
     }
 
-    @Test("A server that is a quorum alone leads at once")
+    @Test("A server whose weight alone is a quorum elects itself, and later servers follow it")
     func heavyServer() throws {
         var table = try ElectionTable(
             "server.1=h:1:2\nserver.2=h:1:2\nserver.3=h:1:2\ngroup.1=1:2:3\nweight.1=3")
@@ -95,7 +95,7 @@ struct WorkedElectionTests {
         #expect((1...3).allSatisfy { table.leader(of: $0) == 1 })
     }
 
-    @Test("Three groups: five servers in one group and a half do not elect, two in two groups do")
+    @Test("With three groups of three, a leader is elected only once two groups each have a majority")
     func groups() throws {
         var table = try ElectionTable(
             (1...9).map { "server.\($0)=h:1:2\n" }.joined() + "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9")
@@ -123,7 +123,7 @@ struct WorkedElectionTests {
         #expect(table.state(of: 9) == .observing)
     }
 
-    @Test("A server that the configuration does not list follows without a vote")
+    @Test("A server that the configuration does not list follows the elected leader, and its vote does not count")
     func stranger() throws {
         var table = try ElectionTable(voters: 3)
         table.start(7, zxid: 99, epoch: 99)
@@ -134,14 +134,14 @@ struct WorkedElectionTests {
         #expect(table.state(of: 7) == .following)
     }
 
-    @Test("One voter elects itself at once")
+    @Test("The only voter of an ensemble elects itself at once")
     func alone() throws {
         var table = try ElectionTable(voters: 1)
         table.start(1)
         #expect(table.state(of: 1) == .leading)
     }
 
-    @Test("A killed leader is replaced without waiting, in a handful of messages")
+    @Test("A killed leader of three servers is replaced without any wait, in at most eight messages")
     func quickFailover() throws {
         for first in [1, 2] as [Int64] {
             var table = try ElectionTable(voters: 3)
@@ -159,7 +159,9 @@ struct WorkedElectionTests {
         }
     }
 
-    @Test("The leader of five is killed and the survivors notice one after another", arguments: [0, 1, 2, 3])
+    @Test(
+        "Four survivors that notice their leader's death one after another agree on a new leader within 25 ms",
+        arguments: [0, 1, 2, 3])
     func quickFailoverOfFive(rotation: Int) throws {
         var table = try ElectionTable(voters: 5)
         table.start(1, 2, 3, 4, 5)

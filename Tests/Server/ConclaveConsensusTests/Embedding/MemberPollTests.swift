@@ -34,7 +34,9 @@ struct MemberPollTests {
         return poll
     }
 
-    @Test("An answer is forgotten when the next question fails", arguments: ["closed", "garbage", "not asked"])
+    @Test(
+        "A member's poll answer is dropped when the next poll of that member fails or is not made",
+        arguments: ["closed", "garbage", "not asked"])
     func failure(how: String) throws {
         var poll = try askedAgain()
         let garbage: [UInt8] = [0, 0, 0, 1, 0]
@@ -46,14 +48,14 @@ struct MemberPollTests {
         #expect(poll.answers.isEmpty && !poll.owns(LinkID(rawValue: 2)))
     }
 
-    @Test("A silent server keeps its answer for a limited number of rounds, and is then asked anew")
+    @Test("A silent member's last poll answer is kept for a limited number of rounds, and then it is redialled")
     func silence() throws {
         var poll = try askedAgain()
         for _ in 1..<MemberPoll.patienceRounds { #expect(round(&poll) == nil && poll.answers.count == 1) }
         #expect(round(&poll) != nil && poll.answers.isEmpty)
     }
 
-    @Test("An entry has one dial at a time, however long that takes")
+    @Test("A member poll has at most one dial in progress per address, however long the dial takes")
     func slowDial() throws {
         var poll = MemberPoll()
         let token = try #require(round(&poll))
@@ -62,7 +64,7 @@ struct MemberPollTests {
         #expect(MemberPoll.isToken(try #require(round(&poll))))
     }
 
-    @Test("Only an embedded server takes a question on its election port", arguments: [true, false])
+    @Test("Only an embedded server accepts a member poll on its election port", arguments: [true, false])
     func question(isEmbedded: Bool) throws {
         var (poll, options) = (MemberPoll(), EnsembleOptions(myID: other.server.id))
         options.membership = isEmbedded ? .embedded : .dynamic
@@ -73,7 +75,7 @@ struct MemberPollTests {
         #expect(links.takeActions().contains(.polled(own, on: LinkID(rawValue: 1))) == isEmbedded)
     }
 
-    @Test("A report is refused if it is cut or too long, and bytes that later releases add are ignored")
+    @Test("A member report is rejected if truncated or too long, and extra trailing bytes are ignored")
     func lengths() throws {
         let frame = other.frame
         for end in 4..<frame.count { #expect(throws: DecodingError.self) { try MemberReport(frame, in: 4..<end) } }
@@ -82,7 +84,7 @@ struct MemberPollTests {
         #expect(throws: DecodingError.self) { try MemberReport(padded, in: 4..<5 + MemberReport.maximumBytes) }
     }
 
-    @Test("A damaged report is refused, or can be decided on and sent on")
+    @Test("A corrupted member report is either rejected, or can be evaluated and encoded again")
     func fuzz() throws {
         var (random, accepted) = (SeededRandom(seed: 67), 0)
         for _ in 0..<3_000 {
@@ -98,7 +100,7 @@ struct MemberPollTests {
     }
 
     @Test(
-        "An embedded server counts votes with its own or its proposed list, and no others",
+        "An embedded server counts only votes that carry its current or its pending member list",
         arguments: [("abc", 0, true), ("abcd", 9, true), ("xbc", 0, false), ("abce", 12, false)]
             as [(String, Int64, Bool)])
     func votes(hosts: String, version: Int64, counts: Bool) throws {

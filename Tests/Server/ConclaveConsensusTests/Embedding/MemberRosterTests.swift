@@ -21,7 +21,7 @@ struct MemberRosterTests {
         #expect(MemberRoster.start(E.desired("cab"), stored: nil) == .client)
     }
 
-    @Test("A stored list rules once its server has joined, and until then the desired members replace it")
+    @Test("The stored member list applies once the server has joined; until then the desired members replace it")
     func storedListRules() throws {
         let (desired, stored) = (E.desired("abcd", own: "b"), try earlier("bcd"))
         let joined = MemberRoster(stored.list, server: E.member(1, "b"))
@@ -39,26 +39,28 @@ struct MemberRosterTests {
         #expect(try start(nil) == .refused(owner: nil))
     }
 
-    @Test("The directory of a desired member is refused to a newcomer and to a client", arguments: ["d", nil])
+    @Test(
+        "A desired member's data directory is refused to a replica that starts as a new member or as a client",
+        arguments: ["d", nil])
     func refusal(own: Character?) throws {
         let stored = MemberRoster(try E.list("abc"), server: E.member(3, "c"))
         #expect(MemberRoster.start(E.desired("abcd", own: own), stored: stored) == .refused(owner: E.entry("c")))
     }
 
-    @Test("A replica that has left is a client, or a newcomer with an id above all retired ones")
+    @Test("A replica that has left the ensemble starts as a client, or as a new member above all retired ids")
     func afterLeaving() throws {
         let stored = MemberRoster(try E.list("abc", version: 9, retired: 5), server: nil)
         #expect(MemberRoster.start(E.desired("abc"), stored: stored) == .client)
         #expect(server(MemberRoster.start(E.desired("abcde", own: "e"), stored: stored)) == E.member(7, "e"))
     }
 
-    @Test("A new id skips the lowest bytes that members and TTL nodes use in session ids")
+    @Test("A new server id skips values whose low byte another member or TTL nodes already use in session ids")
     func sessionBytes() throws {
         let newcomers = E.desired("abcdef").newcomers(to: try E.list("abc", retired: 253))
         #expect(newcomers.map(\.id.rawValue) == [254, 256, 260])
     }
 
-    @Test("A proposed list is dropped when it comes into force or is abandoned", arguments: [true, false])
+    @Test("The roster drops its pending member list when that list is committed or abandoned", arguments: [true, false])
     func pending(isCommitted: Bool) throws {
         let (old, new) = (try E.list("abc"), try E.list("abcd", version: 9))
         var roster = MemberRoster(old, pending: new, server: E.member(1, "a"))
@@ -73,7 +75,7 @@ struct MemberRosterTests {
         return [try earlier("abc"), MemberRoster(list, server: nil), MemberRoster(list, pending: next, server: server)]
     }
 
-    @Test("A roster survives its file, in which a reader of plain server lists finds the list in force")
+    @Test("A roster round-trips through its file, which also parses as a plain configuration of the current members")
     func file() throws {
         for roster in try samples() {
             #expect(try MemberRoster(text: roster.text) == roster)
@@ -81,7 +83,7 @@ struct MemberRosterTests {
         }
     }
 
-    @Test("A file with no member, too many members or a broken line about the replica is refused")
+    @Test("A roster file with no members, too many members or a malformed line about the replica is rejected")
     func brokenFile() throws {
         let list = try E.list("abcdefg").text
         #expect(try MemberRoster(text: list).list.members.count == DesiredMembers.limit)
@@ -91,7 +93,7 @@ struct MemberRosterTests {
         }
     }
 
-    @Test("A damaged file is refused, or gives a roster from which a replica starts and which it can store")
+    @Test("A corrupted roster file is either rejected, or yields a roster that can be started from and stored again")
     func fuzz() throws {
         var (random, accepted) = (SeededRandom(seed: 67), 0)
         for roster in try samples() {

@@ -24,12 +24,12 @@ struct MemberSurveyTests {
 
     // MARK: Changing the list
 
-    @Test("A leader that has the desired members proposes nothing")
+    @Test("A leader whose member list matches the desired members proposes no change")
     func atRest() throws {
         #expect(survey(reports("a", want: "cab", try E.list("abc"))).change(synced: ids(1)) == .none)
     }
 
-    @Test("Newcomers are proposed when they have caught up, and not before")
+    @Test("A leader proposes new members only once all of them have caught up")
     func grow() throws {
         let survey = survey(reports("abcde", want: "abcde", try E.list("abc")))
         #expect(survey.change(synced: ids(1, 2, 3, 4)) == .blocked([.isBehind(E.entry("e"))]))
@@ -37,7 +37,9 @@ struct MemberSurveyTests {
         #expect(survey.change(synced: nil) == .blocked([]))
     }
 
-    @Test("Any one member that asks for other members blocks a change, and is named", arguments: 1..<5)
+    @Test(
+        "A single member that wants a different member list blocks a membership change and is reported",
+        arguments: 1..<5)
     func disagreement(index: Int) throws {
         var all = reports("abcde", want: "abc", try E.list("abcde"))
         all[index].desired = E.desired("abcde").entries
@@ -46,32 +48,32 @@ struct MemberSurveyTests {
         #expect(survey(all).change(synced: nil) == .blocked([obstacle]))
     }
 
-    @Test("A member that follows but answers no poll blocks even its own removal")
+    @Test("A member that follows the leader but answers no polls blocks even its own removal")
     func earlierRelease() throws {
         let survey = survey(reports("abcd", want: "abc", try E.list("abcde")))
         #expect(survey.change(synced: ids(1, 2, 3, 4, 5)) == .blocked([.silent(E.entry("e"))]))
         #expect(survey.change(synced: ids(1, 2, 3, 4)) == .ready(try E.list("abc", retired: 5)))
     }
 
-    @Test("A desired member that does not answer blocks a change, although the others are a majority")
+    @Test("A desired member that does not answer blocks a membership change, even if the others are a majority")
     func missingMember() throws {
         let survey = survey(reports("ab-de", want: "abcde", try E.list("abc")))
         #expect(survey.change(synced: ids(1, 2, 4, 5)) == .blocked([.silent(E.entry("c"))]))
     }
 
-    @Test("A dead member is replaced by a newcomer with a new id")
+    @Test("A dead member is replaced by a new member with a new id")
     func replacement() throws {
         let survey = survey(reports("ab-d", want: "abd", try E.list("abc")))
         #expect(survey.change(synced: ids(1, 2, 4)) == .ready(try E.list("ab-d", retired: 3)))
     }
 
-    @Test("Newcomers cannot make up for a missing majority of the list in force")
+    @Test("A membership change is blocked without a majority of the current members, however many new ones are ready")
     func oldMajority() throws {
         let survey = survey(reports("a--de", want: "ade", try E.list("abc")))
         #expect(survey.change(synced: ids(1, 4, 5)) == .blocked([.noMajority]))
     }
 
-    @Test("A retired id stays retired through later changes")
+    @Test("A retired server id stays retired through later membership changes")
     func retired() throws {
         let list = try E.list("abc", version: 9, retired: 5)
         let survey = survey(reports("ab---d", want: "abd", list))
@@ -84,14 +86,16 @@ struct MemberSurveyTests {
         #expect(survey.change(synced: ids(1, 2)) == .ready(try E.list("abz")))
     }
 
-    @Test("A copy of a running member's volume under a new name is no rename")
+    @Test("A copy of a running member's volume under a new name is not accepted as a rename of that member")
     func copy() throws {
         let list = try E.list("abc")
         let survey = survey(reports("abc", want: "abz", list) + [E.report(3, "z", wants: "abz", list)])
         #expect(survey.change(synced: ids(1, 2, 3)) == .blocked([.hasNotJoined(E.entry("z"))]))
     }
 
-    @Test("A process with a wrong id, list or history is no newcomer", arguments: ["id", "list", "history", "name"])
+    @Test(
+        "A replica with the wrong id, member list, cluster id or name is not accepted as a new member",
+        arguments: ["id", "list", "history", "name"])
     func stranger(wrong: String) throws {
         let list = try E.list("abc")
         var stranger = E.report(wrong == "id" ? 5 : 4, wrong == "name" ? "e" : "d", wants: "abcd", list)
@@ -103,7 +107,7 @@ struct MemberSurveyTests {
 
     // MARK: A server's own place
 
-    @Test("A server without a leader restarts with a newer list, and one with a leader waits to be told")
+    @Test("A server that learns of a newer member list restarts with it only if it has no leader")
     func newerList() throws {
         let (old, new) = (try E.list("abc"), try E.list("abcde", version: 9))
         let survey = survey([E.report(1, "a", wants: "abc", old), E.report(2, "b", wants: "abcde", new)])
@@ -112,7 +116,7 @@ struct MemberSurveyTests {
         #expect(survey.restart(from: roster, hasLeader: true) == nil)
     }
 
-    @Test("A member does not take the list of another ensemble", arguments: [8, nil] as [Int64?])
+    @Test("A member does not adopt the member list of another ensemble", arguments: [8, nil] as [Int64?])
     func otherEnsemble(id: Int64?) throws {
         let own = try E.list("abc")
         var other = E.report(1, "x", wants: "xyz", try E.list("xyz", version: 9))
@@ -122,7 +126,7 @@ struct MemberSurveyTests {
     }
 
     @Test(
-        "An empty replica gives up its assumed id for the listed one, or to become a newcomer",
+        "An empty replica replaces its assumed id with the one in the ensemble's list, or drops it if unlisted",
         arguments: [("bca", 3), ("bcd", nil)] as [(String, Int64?)])
     func assumedID(hosts: String, id: Int64?) throws {
         guard case .server(_, let roster) = MemberRoster.start(E.desired("abc", own: "a"), stored: nil) else {
@@ -139,14 +143,15 @@ struct MemberSurveyTests {
         #expect(survey([own, other]).restart(from: roster, hasLeader: false) == nil)
     }
 
-    @Test("A newcomer whose id another replica has got gives it up")
+    @Test("A joining replica gives up its id when the ensemble has assigned that id to another replica")
     func displaced() throws {
         let (old, new) = (try E.list("abc"), try E.list("abcd", version: 9))
         let survey = survey([E.report(4, "x", wants: "abcx", old), E.report(1, "a", wants: "abcd", new)])
         #expect(survey.restart(from: MemberRoster(old, server: E.member(4, "x")), hasLeader: false)?.hasLeft == true)
     }
 
-    @Test("A removed member leaves only when a majority has settled on the new list", arguments: ["abc", "abcde"])
+    @Test(
+        "A removed member leaves only when a majority has settled on the new member list", arguments: ["abc", "abcde"])
     func leaving(wanted: String) throws {
         let list = try E.list("abc", version: 9, retired: 5)
         let roster = MemberRoster(list, server: E.member(5, "e"))
@@ -158,7 +163,7 @@ struct MemberSurveyTests {
         #expect(survey(all).restart(from: roster, hasLeader: true) == nil)
     }
 
-    @Test("A newcomer stays while it is desired or a proposed list names it")
+    @Test("A joining replica stays as long as it is desired or a pending member list names it")
     func newcomerStays() throws {
         let list = try E.list("abc")
         func restart(wants: String, pending: EnsembleConfiguration?) -> MemberRoster? {

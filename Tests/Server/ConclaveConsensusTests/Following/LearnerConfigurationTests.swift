@@ -30,7 +30,7 @@ struct LearnerConfigurationTests {
 
     // MARK: NEWLEADER
 
-    @Test("The leader's configuration is adopted with UPTODATE")
+    @Test("A learner adopts the newer configuration from NEWLEADER by the time it starts serving")
     func newer() {
         var talk = talking()
         let next = LearnerConversation.configuration(version: 5)
@@ -41,7 +41,7 @@ struct LearnerConfigurationTests {
         #expect(talk.machine.configuration == next)
     }
 
-    @Test("One that is not newer, or missing, changes nothing")
+    @Test("A learner ignores the configuration in NEWLEADER if it is not newer or missing, or if reconfig is off")
     func notNewer() {
         let expected = ["save current 2", "serve 2", "ack 0x200000000", "ack 0x200000000"]
         for text in [data(LearnerConversation.configuration(version: 0)), nil, [], [1]] {
@@ -52,7 +52,7 @@ struct LearnerConfigurationTests {
         #expect(synchronise(&talk, with: data(LearnerConversation.configuration(version: 5))) == expected)
     }
 
-    @Test("Another role, or another place of the leader, means another election")
+    @Test("A follower starts an election if the new configuration demotes it, or demotes, drops or moves its leader")
     func change() {
         let adopted = ["announced 5", "save current 2", "adopt 5", "look again"]
         var talk = talking()
@@ -77,7 +77,7 @@ struct LearnerConfigurationTests {
         #expect(synchronise(&talk, with: moved) == adopted)
     }
 
-    @Test("A configuration that cannot be read ends it, and nothing is saved")
+    @Test("A learner leaves its leader and saves nothing if the configuration in NEWLEADER is unreadable")
     func unreadable() {
         var talk = talking()
         talk.discover()
@@ -88,7 +88,7 @@ struct LearnerConfigurationTests {
 
     // MARK: While serving
 
-    @Test("A proposed configuration is announced, and holds when it is activated")
+    @Test("A follower announces a proposed configuration and adopts it on COMMITANDACTIVATE")
     func activation() {
         var talk = talking()
         talk.serve()
@@ -102,7 +102,7 @@ struct LearnerConfigurationTests {
         #expect(talk.machine.isServing)
     }
 
-    @Test("Another designated leader ends it after the commit, and is told")
+    @Test("A follower commits a reconfiguration that designates another leader, reports that leader and leaves")
     func otherLeader() {
         var talk = talking()
         talk.serve()
@@ -112,7 +112,7 @@ struct LearnerConfigurationTests {
         #expect(talk.did() == ["commit 0x200000001", "adopt \(Self.version)", "designated 2", "look again"])
     }
 
-    @Test("A follower that is in no list any more goes on following")
+    @Test("A follower that a reconfiguration removes keeps following its leader")
     func removed() throws {
         var talk = talking()
         talk.serve()
@@ -124,7 +124,7 @@ struct LearnerConfigurationTests {
         #expect(talk.machine.isServing)
     }
 
-    @Test("An observer is informed, and leaves when it is to vote")
+    @Test("An observer adopts the configuration in INFORMANDACTIVATE, and leaves its leader if it becomes a voter")
     func informed() {
         for roles: [EnsembleMember.Role] in [
             [.observer, .participant, .participant], [.participant, .participant, .participant],
@@ -147,7 +147,7 @@ struct LearnerConfigurationTests {
         }
     }
 
-    @Test("A commit without activation leaves the configuration to NEWLEADER")
+    @Test("A follower does not adopt a proposed configuration on a plain COMMIT")
     func plainCommit() {
         var talk = talking()
         talk.serve()
@@ -156,7 +156,7 @@ struct LearnerConfigurationTests {
         #expect(talk.did() == ["announced \(Self.version)", "append 0x200000001", "commit 0x200000001"])
     }
 
-    @Test("Without reconfiguration these are transactions like any other")
+    @Test("With reconfig off, a follower treats a reconfiguration as an ordinary transaction")
     func disabled() {
         var talk = talking(isEnabled: false)
         talk.serve()
@@ -165,7 +165,7 @@ struct LearnerConfigurationTests {
         #expect(talk.did() == ["append 0x200000001", "commit 0x200000001"])
     }
 
-    @Test("An activation that cannot be read ends it")
+    @Test("A learner leaves its leader when an activation packet is truncated")
     func cut() {
         for kind in [QuorumPacket.Kind.commitAndActivate, .informAndActivate] {
             for data in [nil, [], [0, 0, 0, 0, 0, 0, 1], [0, 0, 0, 0, 0, 0, 0, 3]] as [[UInt8]?] {

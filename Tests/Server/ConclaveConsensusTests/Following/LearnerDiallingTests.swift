@@ -3,11 +3,11 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// How long and how often the leader is dialled, and what is made of one that looks for a leader itself.
+/// How long and how often a learner dials its leader, and how it treats a leader that is still looking.
 struct LearnerDiallingTests {
     // MARK: Tries
 
-    @Test("Dials again in growing steps, as long as the reference does and its leader may settle later, then gives up")
+    @Test("A learner redials its leader with a backoff from 6 to 100 ms and gives up after ten attempts")
     func dialling() {
         var talk = LearnerConversation { $0.initLimit = 100 }
         var waits: [Int64] = []
@@ -23,7 +23,7 @@ struct LearnerDiallingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("Dialling ends with the limit, whatever the last try is doing")
+    @Test("A learner stops dialling its leader at connectToLeaderLimit, even during an attempt or a backoff")
     func diallingLimit() {
         var talk = LearnerConversation { $0.connectToLeaderLimit = 3 }
         _ = talk.did()
@@ -42,7 +42,7 @@ struct LearnerDiallingTests {
     }
 
     @Test(
-        "Dialling works with any numbers in the options",
+        "Dialling the leader works with extreme values for the retry delay and the number of attempts",
         arguments: [Int64.min, -1, 0, 1, .max], [Int.min, 0, 1, .max])
     func diallingNumbers(retry: Int64, tries: Int) {
         var talk = LearnerConversation {
@@ -59,7 +59,7 @@ struct LearnerDiallingTests {
         #expect(talk.machine.hasEnded == (tries <= 1 || tries == .max ? tries <= 1 : true))
     }
 
-    @Test("A connection that closes while it is dialled counts as not reached, once")
+    @Test("Two close events while a learner dials its leader count as one failed attempt")
     func closedWhileDialling() {
         var talk = LearnerConversation()
         _ = talk.did()
@@ -70,7 +70,7 @@ struct LearnerDiallingTests {
         #expect(talk.did() == ["connect"])
     }
 
-    @Test("A connection that is closed before the leader says a word counts as not made: it is made again, as often")
+    @Test("A learner redials a leader that closes the connection before sending anything, up to ten attempts")
     func turnedAway() {
         var talk = LearnerConversation { $0.initLimit = 100 }
         var tries = 0
@@ -94,7 +94,7 @@ struct LearnerDiallingTests {
         #expect(talk.did() == ["save accepted 2"])
     }
 
-    @Test("A connection that is closed in the middle of the first packet ends it")
+    @Test("A learner leaves a leader that closes the connection in the middle of its first packet")
     func closedInFirstPacket() {
         var talk = LearnerConversation()
         talk.connect()
@@ -104,9 +104,9 @@ struct LearnerDiallingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    // MARK: A leader that looks for one
+    // MARK: A leader that is still looking
 
-    @Test("While it is dialled, a leader that looks for one itself is left at once")
+    @Test("A learner stops dialling at once when a vote shows that its leader is still looking")
     func lookingLeader() {
         var talk = LearnerConversation()
         talk.machine.leaderIsLooking(isLate: false)
@@ -117,8 +117,7 @@ struct LearnerDiallingTests {
         #expect(talk.did() == ["connect", "look again"])
     }
 
-    @Test(
-        "A connection says more than a vote, unless it was closed before, is closed behind it, or the vote comes late")
+    @Test("A connected learner leaves a looking leader only if a connection to it has closed or the vote is late")
     func lookingLeaderWithConnection() {
         var talk = LearnerConversation()
         talk.connect()
@@ -141,7 +140,7 @@ struct LearnerDiallingTests {
         #expect(talk.machine.hasEnded)
     }
 
-    @Test("Once the leader has said something there, votes do not count")
+    @Test("A learner ignores its leader's looking votes once the leader has sent bytes on the connection")
     func lookingLeaderThatSpoke() {
         var talk = LearnerConversation()
         talk.connect()

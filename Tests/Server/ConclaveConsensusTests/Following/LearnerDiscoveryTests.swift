@@ -7,7 +7,7 @@ import Testing
 struct LearnerDiscoveryTests {
     // MARK: Introduction
 
-    @Test("Dials at once, and a follower introduces itself with the epoch it accepted")
+    @Test("A follower dials its leader at once and sends FOLLOWERINFO with its accepted epoch")
     func introduction() throws {
         var talk = LearnerConversation(accepted: 4, configuration: LearnerConversation.configuration(version: 9))
         #expect(talk.did() == ["connect"])
@@ -23,7 +23,7 @@ struct LearnerDiscoveryTests {
         #expect(LearnerInfo(packet.data) == expected)
     }
 
-    @Test("An observer says that it is one")
+    @Test("An observer introduces itself to the leader with OBSERVERINFO")
     func observer() {
         var talk = LearnerConversation(role: .observer)
         talk.connect()
@@ -32,7 +32,7 @@ struct LearnerDiscoveryTests {
 
     // MARK: The epoch
 
-    @Test("A newer epoch is on disk before it is acknowledged")
+    @Test("A learner stores a newer epoch on disk before it acknowledges that epoch")
     func newerEpoch() {
         var talk = LearnerConversation(accepted: 1, current: 1, last: 0x1_0000_0005)
         talk.connect()
@@ -45,7 +45,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["ackEpoch 0x100000005 1"])
     }
 
-    @Test("Only a leader that says so is known to confirm sessions", arguments: [true, false])
+    @Test("A learner records from LEADERINFO whether its leader confirms sessions", arguments: [true, false])
     func confirmation(_ isConfirming: Bool) {
         var talk = LearnerConversation(accepted: 1)
         talk.connect()
@@ -53,7 +53,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.machine.leaderRevalidation == (isConfirming ? .confirmed : .plain))
     }
 
-    @Test("An epoch that was accepted before is not promised twice")
+    @Test("A learner that has already accepted the leader's epoch acknowledges it without a new promise")
     func sameEpoch() {
         var talk = LearnerConversation(accepted: 2, current: 1)
         talk.connect()
@@ -62,7 +62,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["ackEpoch 0x100000005 none"])
     }
 
-    @Test("An observer follows in an older epoch than it promised, unless it has a history of a later one")
+    @Test("An observer follows a leader below its accepted epoch, but not one below its current epoch")
     func observersPromise() {
         var talk = LearnerConversation(role: .observer, accepted: 3, current: 2)
         talk.connect()
@@ -76,7 +76,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A leader of an older epoch is left")
+    @Test("A follower leaves a leader whose epoch is older than the follower's accepted epoch")
     func olderEpoch() {
         var talk = LearnerConversation(accepted: 3)
         talk.connect()
@@ -85,7 +85,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A leader whose epoch is negative is left")
+    @Test("A learner leaves a leader whose epoch is negative")
     func negativeEpoch() {
         var talk = LearnerConversation(accepted: 0)
         talk.connect()
@@ -94,7 +94,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A server without a database says so")
+    @Test("A learner without a database reports in ACKEPOCH that it has no last zxid")
     func blank() {
         var talk = LearnerConversation(accepted: 0, current: 0, last: -1)
         talk.connect()
@@ -104,7 +104,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["save accepted 1", "ackEpoch 0"])
     }
 
-    @Test("Anything but LEADERINFO at first ends it", arguments: QuorumPacket.Kind.allCases)
+    @Test("A learner leaves a leader whose first packet is not LEADERINFO", arguments: QuorumPacket.Kind.allCases)
     func firstPacket(kind: QuorumPacket.Kind) {
         guard kind != .leaderInfo else { return }
         var talk = LearnerConversation()
@@ -114,7 +114,9 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A leader of a release before 3.4 is left", arguments: [nil, [], [0, 0, 0, 1], [0, 1, 0]] as [[UInt8]?])
+    @Test(
+        "A learner leaves a leader whose LEADERINFO lacks the protocol version of ZooKeeper 3.4 or later",
+        arguments: [nil, [], [0, 0, 0, 1], [0, 1, 0]] as [[UInt8]?])
     func oldProtocol(data: [UInt8]?) {
         var talk = LearnerConversation()
         talk.connect()
@@ -123,7 +125,7 @@ struct LearnerDiscoveryTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A leader that is silent for initLimit is left, in every phase before serving")
+    @Test("A learner leaves a leader that is silent for initLimit, in every phase before serving")
     func silence() {
         func isLeftOnTime(_ talk: inout LearnerConversation) {
             _ = talk.did()
@@ -158,7 +160,7 @@ struct LearnerDiscoveryTests {
         isLeftOnTime(&talk)
     }
 
-    @Test("A connection that is closed behind the leader's first word ends it, and nothing is done any more")
+    @Test("A learner whose connection closes after LEADERINFO starts an election and ignores all later events")
     func closed() {
         var talk = LearnerConversation()
         talk.discover()

@@ -5,7 +5,7 @@ import Testing
 @testable import ConclaveConsensus
 
 struct LeaderDialerTests {
-    @Test("Tries follow closely at first, and end with their number or their deadline")
+    @Test("The leader dialer backs off from 6 to 100 ms and stops at its attempt limit or its deadline")
     func delays() {
         let options = EnsembleOptions(myID: 1)
         var dialer = LeaderDialer(options, now: .start)
@@ -17,7 +17,9 @@ struct LeaderDialerTests {
 }
 
 struct EpochDiscoveryTests {
-    @Test("Only a new promise of a server with all its data counts", arguments: [5, 6] as [Int64], [false, true])
+    @Test(
+        "ACKEPOCH carries a current epoch only for a new promise from a learner that has lost no data",
+        arguments: [5, 6] as [Int64], [false, true])
     func promise(epoch: Int64, hasForgotten: Bool) throws {
         var discovery = EpochDiscovery(accepted: 5, current: 3, wantsSnapshotIn: nil)
         let answer = discovery.offered(
@@ -30,7 +32,8 @@ struct EpochDiscoveryTests {
 
 struct LearnerMembershipTests {
     @Test(
-        "A change comes into force with its own commit; another leader ends the role", arguments: [2, 3] as [ServerID])
+        "A learner installs a configuration when its own zxid commits, and leaves if another leader is designated",
+        arguments: [2, 3] as [ServerID])
     func change(successor: ServerID) throws {
         var options = EnsembleOptions(myID: 1)
         options.reconfigEnabled = true

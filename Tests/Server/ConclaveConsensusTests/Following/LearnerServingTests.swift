@@ -16,7 +16,7 @@ struct LearnerServingTests {
 
     // MARK: Broadcast
 
-    @Test("A follower logs, acknowledges what is synced, and commits what it is told")
+    @Test("A follower logs a proposal, acknowledges it after the disk sync, and commits it on COMMIT")
     func broadcast() {
         var talk = serving()
         talk.propose(0x2_0000_0001)
@@ -27,7 +27,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["commit 0x200000001"])
     }
 
-    @Test("One sync acknowledges each proposal of a batch, in order and in one piece")
+    @Test("After one disk sync a follower acknowledges each synced proposal, in order and in a single write")
     func batch() {
         var talk = serving()
         talk.propose(0x2_0000_0001, 0x2_0000_0002, 0x2_0000_0003)
@@ -42,7 +42,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["ack 0x200000003"])
     }
 
-    @Test("A commit may come before the own sync; commits that follow each other are one")
+    @Test("A follower accepts commits before its own disk sync and merges consecutive commits into one")
     func earlyCommit() {
         var talk = serving()
         talk.propose(0x2_0000_0001, 0x2_0000_0002)
@@ -53,7 +53,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["ack 0x200000001", "ack 0x200000002"])
     }
 
-    @Test("Proposals and commits that come twice are passed over")
+    @Test("A follower ignores duplicate proposals and commits")
     func duplicates() {
         var talk = serving()
         talk.propose(0x2_0000_0001, 0x2_0000_0001)
@@ -63,7 +63,7 @@ struct LearnerServingTests {
     }
 
     @Test(
-        "A gap in the zxids ends it",
+        "A follower leaves its leader when the proposed zxids have a gap",
         arguments: [0x2_0000_0003, 0x2_0000_0004, 0x3_0000_0001, 0x2_FFFF_FFFF])
     func gap(zxid: Int64) {
         var talk = serving()
@@ -73,14 +73,18 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("An epoch begins with 1, and one that nobody leads is nonsense", arguments: [0x2_0000_0002, 0x3_0000_0001])
+    @Test(
+        "A follower leaves its leader if the first proposal is not number 1 of the leader's epoch",
+        arguments: [0x2_0000_0002, 0x3_0000_0001])
     func firstOfEpoch(zxid: Int64) {
         var talk = serving()
         talk.propose(zxid)
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A commit that is not the oldest proposal's ends it", arguments: [0x2_0000_0002, 0x2_0000_0003])
+    @Test(
+        "A follower leaves its leader when a COMMIT is not for the oldest outstanding proposal",
+        arguments: [0x2_0000_0002, 0x2_0000_0003])
     func oddCommit(zxid: Int64) {
         var talk = serving()
         talk.propose(0x2_0000_0001, 0x2_0000_0002)
@@ -89,7 +93,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A proposal that is not what its number says, or cannot be read, ends it")
+    @Test("A learner leaves its leader when a proposal is unreadable or its body has a different zxid")
     func unreadable() {
         let body = LearnerConversation.proposal(0x2_0000_0001).body
         for data in [nil, [], Array(body.dropLast()), LearnerConversation.proposal(0x2_0000_0002).body] {
@@ -101,7 +105,7 @@ struct LearnerServingTests {
         }
     }
 
-    @Test("An observer logs and commits what it is informed of and acknowledges nothing")
+    @Test("An observer logs and commits each INFORM without acknowledging, skips duplicates and leaves at a gap")
     func observer() {
         var talk = serving(role: .observer)
         talk.inform(0x2_0000_0001)
@@ -118,7 +122,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("What an observer is informed of may have been proposed to it before")
+    @Test("An observer logs a transaction only once if its INFORM follows a PROPOSAL of the same zxid")
     func informedAfterProposal() {
         var talk = serving(role: .observer)
         talk.propose(0x2_0000_0001)
@@ -126,7 +130,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["append 0x200000001", "commit 0x200000001"])
     }
 
-    @Test("A leader that is not read is not taken for silent, and has its full time afterwards")
+    @Test("A learner does not time out its leader while reading is paused, and restarts the timeout on resuming")
     func paused() {
         var talk = serving()
         talk.machine.paused()
@@ -139,7 +143,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("What cannot be looked at before the disk has cut the log counts as waiting")
+    @Test("Packets that arrive while a learner truncates its log count as waiting bytes until the truncation ends")
     func waiting() {
         var talk = LearnerConversation()
         talk.discover()
@@ -153,7 +157,7 @@ struct LearnerServingTests {
 
     // MARK: Clients
 
-    @Test("Requests are passed on unchanged, with who asked")
+    @Test("A learner forwards client requests to the leader unchanged, with the client's identities")
     func forwarding() throws {
         var talk = serving()
         let request = ForwardedRequest(
@@ -169,7 +173,7 @@ struct LearnerServingTests {
         #expect(decoder.pendingBytes == 0)
     }
 
-    @Test("An answered sync comes behind what was committed before it")
+    @Test("A learner reports the leader's SYNC reply after the commits that preceded it")
     func sync() {
         var talk = serving()
         talk.propose(0x2_0000_0001)
@@ -178,7 +182,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["append 0x200000001", "commit 0x200000001", "synced"])
     }
 
-    @Test("A session is confirmed behind everything that was committed before: its client has seen no more than that")
+    @Test("A learner reports a revalidated session after the commits that preceded the leader's answer")
     func confirmedSession() {
         var talk = serving()
         talk.propose(0x2_0000_0001)
@@ -187,7 +191,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["append 0x200000001", "commit 0x200000001", "session 0x77 lives"])
     }
 
-    @Test("Sessions are asked about and answered for")
+    @Test("A learner sends session revalidations, reports their answers, and leaves on a truncated answer")
     func revalidation() throws {
         var talk = serving()
         let session = SessionID(rawValue: 0x77)
@@ -205,7 +209,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A PING is answered with its zxid and the sessions that were heard of")
+    @Test("A learner answers a PING with the same zxid and the sessions that were active")
     func ping() {
         var talk = serving()
         talk.receive(.ping, 0x2_0000_0000)
@@ -219,7 +223,7 @@ struct LearnerServingTests {
             talk.actions() == [.send(QuorumPacket(.ping, zxid: Zxid(rawValue: 0x2_0000_0000), data: []).bytes)])
     }
 
-    @Test("More sessions than one packet holds go ahead of the answer, in packets that answer nothing")
+    @Test("Active sessions that do not fit into one PING reply are sent before it, in PING packets with zxid -1")
     func manySessions() throws {
         var talk = serving()
         talk.receive(.ping, 0x2_0000_0000)
@@ -242,7 +246,7 @@ struct LearnerServingTests {
 
     // MARK: Liveness
 
-    @Test("A leader that is silent for syncLimit is left; any packet is a sign of life")
+    @Test("A serving learner leaves a leader that is silent for syncLimit, and any packet restarts that timeout")
     func silence() {
         var talk = serving()
         for _ in 0..<5 {
@@ -261,7 +265,7 @@ struct LearnerServingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("UPTODATE may come again")
+    @Test("A serving learner ignores a second UPTODATE")
     func secondUpToDate() {
         var talk = serving()
         talk.receive(.upToDate)
@@ -269,7 +273,7 @@ struct LearnerServingTests {
         #expect(talk.machine.isServing)
     }
 
-    @Test("Nothing is sent once it is over")
+    @Test("A learner sends nothing more after its connection to the leader has closed")
     func over() {
         var talk = serving()
         talk.propose(0x2_0000_0001)
@@ -284,7 +288,7 @@ struct LearnerServingTests {
 
     // MARK: Hostile bytes
 
-    @Test("Bytes that are no packets end it")
+    @Test("A learner leaves its leader on receiving bytes that are not a valid packet")
     func garbage() {
         for bytes: [UInt8] in [[0, 0, 0, 99] + [UInt8](repeating: 0, count: 16), [UInt8](repeating: 0xFF, count: 20)] {
             var talk = serving()
@@ -293,7 +297,7 @@ struct LearnerServingTests {
         }
     }
 
-    @Test("A conversation with a changed byte is understood or ended, never a trap")
+    @Test("A learner never traps when any one byte of the leader's packets is corrupted")
     func flipped() {
         var bytes = QuorumPacket(.leaderInfo, zxid: Zxid(rawValue: 0x2_0000_0000), data: LeaderInfo().data).bytes
         let parts: [(QuorumPacket.Kind, Int64, [UInt8]?)] = [

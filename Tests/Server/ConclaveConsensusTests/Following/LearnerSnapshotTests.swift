@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// A snapshot in place of the own history.
+/// A learner replaces its history with a snapshot from the leader.
 struct LearnerSnapshotTests {
     private static let zxid: Int64 = 0x2_0000_0010
 
@@ -14,7 +14,7 @@ struct LearnerSnapshotTests {
         #expect(talk.didInAll() == ["begin", "load 4", "end 0x200000010"])
     }
 
-    @Test("A snapshot is loaded, written, and only then is the epoch saved")
+    @Test("A learner loads the leader's snapshot and writes it to disk before it saves the current epoch")
     func order() {
         var talk = LearnerConversation()
         begin(&talk)
@@ -30,7 +30,7 @@ struct LearnerSnapshotTests {
         #expect(talk.machine.committed == Zxid(rawValue: Self.zxid))
     }
 
-    @Test("What is committed before NEWLEADER goes to memory, the rest to the log once the snapshot is there")
+    @Test("After SNAP a learner applies commits before NEWLEADER in memory and logs the rest after the snapshot")
     func transactions() {
         var talk = LearnerConversation()
         begin(&talk)
@@ -54,7 +54,7 @@ struct LearnerSnapshotTests {
             ])
     }
 
-    @Test("An observer applies what it is informed of before NEWLEADER")
+    @Test("After SNAP an observer applies an INFORM that precedes NEWLEADER in memory, before writing the snapshot")
     func observer() {
         var talk = LearnerConversation(role: .observer)
         begin(&talk)
@@ -63,7 +63,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["apply 0x200000011", "write"])
     }
 
-    @Test("Transactions that the snapshot contains may come again and are passed over")
+    @Test("A learner skips proposals and commits that the received snapshot already contains")
     func contained() {
         var talk = LearnerConversation()
         begin(&talk)
@@ -76,7 +76,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["apply 0x200000011"])
     }
 
-    @Test("The first PING behind a snapshot tells from where on digests can be compared")
+    @Test("The first PING after a snapshot gives a learner the zxid from which digests can be compared")
     func digests() {
         var talk = LearnerConversation()
         begin(&talk)
@@ -86,7 +86,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == [])
     }
 
-    @Test("Until the snapshot is written, leaving means that the tree must be read from disk again")
+    @Test("A learner that disconnects before the received snapshot is written must reload its tree from disk")
     func staleMemory() {
         var talk = LearnerConversation()
         talk.discover()
@@ -111,7 +111,9 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A snapshot of a later epoch, or of none, ends it before anything is loaded", arguments: [0x3_0000_0000, -1])
+    @Test(
+        "A learner leaves its leader, loading nothing, if the zxid of SNAP is negative or from a later epoch",
+        arguments: [0x3_0000_0000, -1])
     func oddZxid(zxid: Int64) {
         var talk = LearnerConversation()
         talk.discover()
@@ -119,7 +121,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A snapshot may be behind the own log")
+    @Test("A learner accepts a snapshot that is older than the end of its own log")
     func behind() {
         var talk = LearnerConversation(last: 0x3_0000_0000)
         talk.discover(epoch: 4)
@@ -129,7 +131,7 @@ struct LearnerSnapshotTests {
         #expect(talk.didInAll() == ["begin", "load 4", "end 0x200000010", "write"])
     }
 
-    @Test("Garbage in place of a snapshot ends it")
+    @Test("A learner leaves its leader when the bytes after SNAP are not a valid snapshot")
     func garbage() {
         var talk = LearnerConversation()
         talk.discover()
@@ -138,7 +140,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["begin", "look again, stale"])
     }
 
-    @Test("A gap behind a snapshot ends it")
+    @Test("A learner leaves its leader when the first proposal after a snapshot leaves a gap in the zxids")
     func gap() {
         var talk = LearnerConversation()
         begin(&talk)
@@ -146,7 +148,7 @@ struct LearnerSnapshotTests {
         #expect(talk.did() == ["look again, stale"])
     }
 
-    @Test("The whole conversation is understood the same wherever it is cut")
+    @Test("A learner handles a snapshot synchronisation identically wherever the byte stream is split")
     func cutAnywhere() {
         var bytes: [UInt8] = []
         func packet(_ kind: QuorumPacket.Kind, _ zxid: Int64, _ data: [UInt8]? = nil) {

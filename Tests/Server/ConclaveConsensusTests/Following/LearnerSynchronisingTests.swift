@@ -11,7 +11,7 @@ struct LearnerSynchronisingTests {
 
     // MARK: DIFF
 
-    @Test("With nothing missing, the epoch is saved, acknowledged and, after UPTODATE, acknowledged again")
+    @Test("After an empty DIFF a learner saves the epoch, acknowledges NEWLEADER, and serves after UPTODATE")
     func nothingMissing() {
         var talk = LearnerConversation()
         talk.discover()
@@ -27,7 +27,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.machine.isServing)
     }
 
-    @Test("What comes before NEWLEADER is synced before the epoch is saved, and that before the answer")
+    @Test("A learner syncs a DIFF to disk, then saves the epoch, and only then acknowledges NEWLEADER")
     func order() {
         var talk = LearnerConversation()
         talk.discover()
@@ -55,7 +55,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["serve 2", "ack 0x200000000", "ack 0x100000006", "ack 0x100000007"])
     }
 
-    @Test("An epoch that is the current one already is not saved again")
+    @Test("A learner does not save the epoch at NEWLEADER if it is already its current epoch")
     func knownEpoch() {
         var talk = LearnerConversation(accepted: 2, current: 2)
         talk.connect()
@@ -66,7 +66,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["ack 0x200000000"])
     }
 
-    @Test("Outstanding proposals before NEWLEADER are made durable too, and acknowledged after UPTODATE")
+    @Test("A follower syncs uncommitted proposals that precede NEWLEADER and acknowledges them after UPTODATE")
     func outstanding() {
         var talk = LearnerConversation()
         talk.discover()
@@ -86,7 +86,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["commit 0x200000002"])
     }
 
-    @Test("What comes between NEWLEADER and UPTODATE is logged at once and acknowledged afterwards")
+    @Test("A follower logs proposals between NEWLEADER and UPTODATE at once and acknowledges them after UPTODATE")
     func between() {
         var talk = LearnerConversation()
         talk.discover()
@@ -108,7 +108,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["ack 0x200000002"])
     }
 
-    @Test("NEWLEADER does not wait for what came after it")
+    @Test("A learner saves the epoch without waiting for the disk sync of proposals that came after NEWLEADER")
     func laterProposals() {
         var talk = LearnerConversation()
         talk.discover()
@@ -122,7 +122,9 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["save current 2"])
     }
 
-    @Test("A DIFF that leads back, or into a later epoch, ends it", arguments: [0x1_0000_0004, 0x3_0000_0000, -1])
+    @Test(
+        "A learner leaves its leader if the zxid of DIFF is before the end of its log or from a later epoch",
+        arguments: [0x1_0000_0004, 0x3_0000_0000, -1])
     func oddDifference(zxid: Int64) {
         var talk = LearnerConversation()
         talk.discover()
@@ -130,7 +132,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A DIFF that does not lead where it said ends it")
+    @Test("A learner leaves its leader if NEWLEADER arrives before the DIFF has reached its announced zxid")
     func shortDifference() {
         var talk = LearnerConversation()
         talk.discover()
@@ -142,7 +144,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A server without a database takes only a snapshot")
+    @Test("A learner without a database leaves a leader that sends a DIFF instead of a snapshot")
     func blank() {
         var talk = LearnerConversation(accepted: 0, current: 0, last: -1)
         talk.discover()
@@ -152,7 +154,7 @@ struct LearnerSynchronisingTests {
 
     // MARK: TRUNC
 
-    @Test("After TRUNC everything waits until the log is cut and the tree read again")
+    @Test("After TRUNC a learner holds back all later packets until its log has been truncated")
     func truncation() {
         var talk = LearnerConversation()
         talk.discover()
@@ -169,7 +171,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.machine.committed == Zxid(rawValue: 0x1_0000_0004))
     }
 
-    @Test("Where the log cannot be cut, the same leader is asked for a snapshot over another connection")
+    @Test("A learner that cannot truncate its log reconnects and asks for a snapshot, in that epoch only")
     func failedTruncation() {
         var talk = LearnerConversation()
         talk.discover()
@@ -179,7 +181,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["ask for a snapshot in epoch 2"])
         #expect(talk.machine.hasEnded)
 
-        // Whoever names no history is sent everything.
+        // A learner that reports no last zxid is sent a snapshot.
         talk = LearnerConversation(accepted: 2, wantsSnapshotIn: 2)
         talk.connect()
         talk.leaderInfo(epoch: 2)
@@ -196,7 +198,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["ackEpoch 0x100000005 1"])
     }
 
-    @Test("A TRUNC to the end of the own log is one, a TRUNC beyond it ends it")
+    @Test("A learner accepts a TRUNC to the end of its log, and leaves on one beyond the end or to a negative zxid")
     func oddTruncation() {
         var talk = LearnerConversation()
         talk.discover()
@@ -216,7 +218,9 @@ struct LearnerSynchronisingTests {
 
     // MARK: The end of it
 
-    @Test("NEWLEADER must be of the leader's epoch", arguments: [0x1_0000_0000, 0x2_0000_0001, 0x3_0000_0000, -1])
+    @Test(
+        "A learner leaves its leader if the zxid of NEWLEADER is not the start of the leader's epoch",
+        arguments: [0x1_0000_0000, 0x2_0000_0001, 0x3_0000_0000, -1])
     func otherEpoch(zxid: Int64) {
         var talk = LearnerConversation()
         talk.discover()
@@ -225,7 +229,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("NEWLEADER comes once")
+    @Test("A learner leaves its leader on a second NEWLEADER")
     func twice() {
         var talk = LearnerConversation()
         talk.discover()
@@ -236,7 +240,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("UPTODATE before the history is durable ends it")
+    @Test("A learner leaves its leader if UPTODATE arrives before the learner has saved the new epoch")
     func earlyUpToDate() {
         for isAfterNewLeader in [false, true] {
             var talk = LearnerConversation()
@@ -249,7 +253,9 @@ struct LearnerSynchronisingTests {
         }
     }
 
-    @Test("Only DIFF, TRUNC and SNAP open the history", arguments: QuorumPacket.Kind.allCases)
+    @Test(
+        "A learner leaves its leader if synchronisation does not start with DIFF, TRUNC or SNAP",
+        arguments: QuorumPacket.Kind.allCases)
     func opening(kind: QuorumPacket.Kind) {
         guard ![.diff, .truncate, .snapshot, .ping].contains(kind) else { return }
         var talk = LearnerConversation()
@@ -259,7 +265,7 @@ struct LearnerSynchronisingTests {
     }
 
     @Test(
-        "What opens a history, and what learners send, has no place behind the opening packet",
+        "A learner leaves its leader on a repeated handshake or sync-start packet, or one that only learners send",
         arguments: [
             QuorumPacket.Kind.diff, .truncate, .snapshot, .leaderInfo, .request, .ack, .followerInfo, .observerInfo,
             .ackEpoch,
@@ -277,7 +283,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == ["look again"])
     }
 
-    @Test("A PING is only a sign of life until clients are served")
+    @Test("Until a learner serves, a PING only restarts its timeout, and client traffic is ignored")
     func earlyPing() {
         var talk = LearnerConversation()
         talk.discover()
@@ -298,7 +304,7 @@ struct LearnerSynchronisingTests {
         #expect(talk.did() == [])
     }
 
-    @Test("An observer catches up the same way, and acknowledges only the epoch")
+    @Test("An observer catches up from a DIFF like a follower, but acknowledges only the epoch and no proposals")
     func observer() {
         var talk = LearnerConversation(role: .observer)
         talk.discover()

@@ -29,7 +29,7 @@ struct LearnerVectorTests {
         return stride(from: 0, to: digits.count - 1, by: 2).map { digits[$0] << 4 | digits[$0 + 1] }
     }
 
-    @Test("A follower of a new ensemble says byte for byte what the reference's says")
+    @Test("A follower of a new ensemble sends the same bytes as a captured Apache follower")
     func follower() throws {
         // Apache's followers announce no lease.
         var talk = LearnerConversation(accepted: 0, current: 0, last: 0) { $0.disableHeartbeatsAndLeases() }
@@ -71,7 +71,7 @@ struct LearnerVectorTests {
         #expect(talk.did() == ["synced"])
     }
 
-    @Test("The captured snapshot is loaded")
+    @Test("A learner loads a snapshot captured from an Apache leader")
     func snapshot() throws {
         var talk = LearnerConversation(accepted: 0, current: 0, last: 0x77)
         talk.discover(epoch: 1)
@@ -81,7 +81,7 @@ struct LearnerVectorTests {
         #expect(talk.didInAll() == ["begin", "load 5", "end 0x100000000", "write"])
     }
 
-    @Test("The captured truncation is ordered")
+    @Test("A learner truncates its log on a TRUNC captured from an Apache leader")
     func truncation() throws {
         var talk = LearnerConversation(accepted: 2, current: 2, last: 0x2_0000_0009)
         talk.discover(epoch: 3)
@@ -89,7 +89,7 @@ struct LearnerVectorTests {
         #expect(talk.did() == ["truncate 0x200000007"])
     }
 
-    @Test("The captured reconfigurations are activated")
+    @Test("An observer adopts the configuration in an INFORMANDACTIVATE captured from an Apache leader")
     func reconfiguration() throws {
         // An observer that the configuration does not list is one that is to become a follower.
         var talk = LearnerConversation(role: .observer, accepted: 0, current: 0, last: 0x1_0000_0002) {

@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 struct CommittedLogTests {
-    @Test("A new log is empty and ends where the history ends")
+    @Test("A new committed log is empty, and its floor and last zxid are the zxid that it was created after")
     func empty() {
         let log = CommittedLog(after: zxid(2, 7), countLimit: 3, byteLimit: 1000)
         #expect(log.isEmpty)
@@ -13,7 +13,7 @@ struct CommittedLogTests {
         #expect(log.offset(behind: zxid(2, 7)) == 0)
     }
 
-    @Test("The oldest fall out beyond the count, and raise the floor")
+    @Test("The committed log evicts its oldest entry and raises its floor when it exceeds the count limit")
     func countLimit() {
         var log = CommittedLog(after: .zero, countLimit: 3, byteLimit: 1_000_000)
         for counter in 1...3 { log.append(proposal(1, UInt32(counter))) }
@@ -26,7 +26,7 @@ struct CommittedLogTests {
         #expect(log.last == zxid(1, 4))
     }
 
-    @Test("The oldest fall out beyond the bytes, at the limit and one past")
+    @Test("The committed log keeps entries up to its byte limit and evicts the oldest beyond that limit")
     func byteLimit() {
         let size = proposal(1, 1).body.count
         var log = CommittedLog(after: .zero, countLimit: 100, byteLimit: 3 * size)
@@ -38,7 +38,7 @@ struct CommittedLogTests {
         #expect(log.byteCount == 2 * size + 1)
     }
 
-    @Test("A transaction larger than the limit is not kept, but raises the floor")
+    @Test("The committed log does not keep a transaction larger than its byte limit, but raises its floor")
     func oversized() {
         var log = CommittedLog(after: .zero, countLimit: 10, byteLimit: 60)
         log.append(proposal(1, 1, data: [UInt8](repeating: 0, count: 100)))
@@ -47,7 +47,7 @@ struct CommittedLogTests {
         #expect(log.byteCount == 0)
     }
 
-    @Test("What is here already is ignored")
+    @Test("The committed log ignores a transaction that it already holds")
     func duplicate() {
         var log = makeLog(after: .zero, (1, 1...4))
         log.append(proposal(1, 3))
@@ -55,7 +55,7 @@ struct CommittedLogTests {
         #expect(log.count == 4)
     }
 
-    @Test("A gap empties the log, so that it never claims more than it has")
+    @Test("A gap in the zxids empties the committed log and raises its floor")
     func gap() {
         var log = makeLog(after: .zero, (1, 1...4))
         log.append(proposal(1, 6))
@@ -65,7 +65,7 @@ struct CommittedLogTests {
         #expect(log.count == 1)
     }
 
-    @Test("A new epoch begins with 1; anything else is a gap")
+    @Test("The committed log accepts a new epoch that starts at counter 1 and treats any other start as a gap")
     func epochs() {
         var log = makeLog(after: .zero, (1, 1...4))
         log.append(proposal(3, 1))
@@ -75,7 +75,7 @@ struct CommittedLogTests {
         #expect(log.floor == zxid(4, 2))
     }
 
-    @Test("A cut drops what lies behind it")
+    @Test("Truncating the committed log drops the entries after the given zxid")
     func truncation() {
         var log = makeLog(after: zxid(1, 2), (1, 3...6), (2, 1...2))
         log.truncate(to: zxid(1, 5))
@@ -91,7 +91,7 @@ struct CommittedLogTests {
         #expect(log.floor == zxid(1, 1))
     }
 
-    @Test("A cut at a place that the log does not know leaves nothing that could be wrong")
+    @Test("Truncating the committed log to a zxid that it does not hold empties it and makes that zxid the floor")
     func strangeCut() {
         var log = makeLog(after: zxid(1, 2), (1, 3...6))
         log.truncate(to: zxid(2, 3))
@@ -99,7 +99,7 @@ struct CommittedLogTests {
         #expect(log.floor == zxid(2, 3))
     }
 
-    @Test("The first transaction behind a zxid is found, for every log up to ten long")
+    @Test("The committed log finds the offset of the first transaction after any zxid, for lengths up to ten")
     func search() {
         for count in 0...10 {
             var log = CommittedLog(after: zxid(1, 5), countLimit: 100, byteLimit: 1_000_000)

@@ -18,7 +18,7 @@ struct ForeignLearnerTests {
     }
 
     @Test(
-        "Only a learner that is known to be safe gets NEWLEADER before the leader has stored the epoch",
+        "A leader sends NEWLEADER to an Apache follower only after storing the epoch, to a Conclave one at once",
         arguments: [false, true])
     func order(isApache: Bool) throws {
         var leader = try leader(savesAtOnce: false)
@@ -32,7 +32,7 @@ struct ForeignLearnerTests {
     }
 
     @Test(
-        "A lagging Apache voter gets a snapshot while no quorum has the epoch, and Conclave's voter gets a DIFF",
+        "Before a quorum has the new epoch, a lagging Apache voter gets a snapshot and a Conclave voter a DIFF",
         arguments: [false, true])
     func lagging(isApache: Bool) throws {
         var leader = try leader()

@@ -6,7 +6,7 @@ import Testing
 
 /// Activation, proposals and commits: QuorumProtocol.md, section 7.4.
 struct LeaderBroadcastTests {
-    @Test("Acknowledgements that arrive together make one commit")
+    @Test("A leader merges acknowledgements that arrive in one read into a single commit")
     func rowOfAcknowledgements() throws {
         var harness = try LeaderHarness()
         let link = harness.lead(with: [2])[0]
@@ -42,7 +42,7 @@ struct LeaderBroadcastTests {
         #expect(leader.sent(links[2]) == [.upToDate])
     }
 
-    @Test("Observers do not count, neither by their own word nor as voters that came as observers")
+    @Test("An observer counts towards no quorum of a leader, even if it is a listed voter that joined as an observer")
     func observersDoNotCount() throws {
         var leader = try LeaderHarness(observers: [4])
         leader.savesAtOnce = true
@@ -61,7 +61,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions() == [])
     }
 
-    @Test("NEWLEADER acknowledged for another epoch counts for nothing")
+    @Test("A leader ignores an acknowledgement of NEWLEADER that names another epoch")
     func foreignAcknowledgement() throws {
         var leader = try LeaderHarness()
         let two = leader.join(2)
@@ -70,7 +70,7 @@ struct LeaderBroadcastTests {
         #expect(leader.machine.phase == .awaitingAcks)
     }
 
-    @Test("A proposal goes to all followers in the same bytes, to no observer")
+    @Test("A leader sends the same PROPOSAL bytes to every follower and none to observers")
     func proposals() throws {
         var leader = try LeaderHarness(observers: [4])
         let observer = leader.introduce(4, observer: true)
@@ -85,7 +85,7 @@ struct LeaderBroadcastTests {
         #expect(leader.packets(observer) == [])
     }
 
-    @Test("A commit needs a quorum; the own acknowledgement is the own log's receipt, in any order")
+    @Test("A leader commits after its own disk sync and one follower's acknowledgement, in either order")
     func commits() throws {
         for ownFirst in [true, false] {
             var leader = try LeaderHarness()
@@ -100,7 +100,7 @@ struct LeaderBroadcastTests {
         }
     }
 
-    @Test("Followers alone may be a quorum, before the own log is durable")
+    @Test("A leader commits before its own disk sync if its followers alone form a quorum")
     func withoutOwn() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -109,7 +109,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("Observers are informed of what is committed, with the proposal's bytes")
+    @Test("A leader sends observers an INFORM with the proposal's bytes for each committed transaction")
     func informs() throws {
         var leader = try LeaderHarness(observers: [4])
         let links = leader.lead(with: [2])
@@ -126,7 +126,7 @@ struct LeaderBroadcastTests {
             ])
     }
 
-    @Test("Who observes hears of commits with others, unless its clients have just asked for something")
+    @Test("A leader may delay INFORMs to a serving observer, except for 100 ms after that observer sent a request")
     func haste() throws {
         var leader = try LeaderHarness(observers: [4])
         let links = leader.lead(with: [2])
@@ -153,7 +153,7 @@ struct LeaderBroadcastTests {
         #expect(leader.sent(observer).filter { $0.kind == .inform } == (1...5).map { Sent(.inform, zxid(1, $0)) })
     }
 
-    @Test("Commits are strictly in order; an acknowledgement covers everything before it")
+    @Test("A leader commits in zxid order and treats an acknowledgement as covering all earlier proposals")
     func inOrder() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -170,7 +170,7 @@ struct LeaderBroadcastTests {
         #expect(leader.machine.outstandingCount == 0)
     }
 
-    @Test("Acknowledgements of the past, of the future and of nothing are ignored")
+    @Test("A leader ignores acknowledgements that are outdated, repeated, or for zxids that it never proposed")
     func strangeAcknowledgements() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -185,7 +185,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("What was logged before NEWLEADER was acknowledged counts only from then on")
+    @Test("A follower's acknowledgement of a proposal counts only once that follower has acknowledged NEWLEADER")
     func loggedBeforeEpoch() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
         let links = leader.lead(with: [2, 3])
@@ -200,7 +200,7 @@ struct LeaderBroadcastTests {
             leader.actions() == [.synchronised(LinkID(rawValue: 3), server(4)), .commit(through: zxid(1, 1))])
     }
 
-    @Test("A follower that comes back has to acknowledge again what it may have cut off")
+    @Test("A follower that reconnects and is truncated must acknowledge the outstanding proposals again")
     func comesBack() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
         let links = leader.lead(with: [2, 3])
@@ -219,13 +219,13 @@ struct LeaderBroadcastTests {
         #expect(leader.actions().last == .commit(through: zxid(1, 1)))
     }
 
-    @Test("What comes late over a follower's old connection does not stand for what it may have cut off since")
+    @Test("A late acknowledgement on a follower's old connection does not count after the follower was truncated")
     func lateAcknowledgement() throws {
         var leader = try LeaderHarness()
         let old = leader.lead(with: [2])[0]
         leader.propose()
         leader.synced(zxid(1, 1))
-        // It was killed behind its acknowledgement, and is quicker than that.
+        // The follower was killed after sending its acknowledgement, and reconnects before that arrives.
         let again = leader.join(2, acceptedEpoch: 1, current: 1, last: zxid(1, 1))
         #expect(leader.sent(again)[1] == Sent(.truncate, .zero))
         leader.ack(old, zxid(1, 1))
@@ -235,7 +235,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions().last == .commit(through: zxid(1, 1)))
     }
 
-    @Test("A stranger under a follower's name does not take its voice away")
+    @Test("A second connection with a follower's id does not stop new acknowledgements on the first from counting")
     func strangersName() throws {
         var leader = try LeaderHarness()
         let link = leader.lead(with: [2])[0]
@@ -248,7 +248,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions().last == .commit(through: zxid(1, 2)))
     }
 
-    @Test("What a follower acknowledged counts after it has gone")
+    @Test("A follower's acknowledgement still counts after the follower has disconnected")
     func goneAfterwards() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -259,7 +259,7 @@ struct LeaderBroadcastTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("The last zxid of an epoch is proposed and committed; then the leader steps down")
+    @Test("A leader commits the last zxid of its epoch and then steps down")
     func lastZxid() throws {
         var leader = try LeaderHarness(voters: [1])
         _ = leader.actions()

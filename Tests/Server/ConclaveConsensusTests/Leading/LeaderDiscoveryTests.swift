@@ -5,7 +5,7 @@ import Testing
 
 /// Agreeing on the epoch: the leader's steps of QuorumProtocol.md, section 7.1.
 struct LeaderDiscoveryTests {
-    @Test("The epoch is one above everything that a quorum has promised")
+    @Test("A new leader chooses an epoch one above the highest accepted epoch in its quorum")
     func epochIsAboveAll() throws {
         var leader = try LeaderHarness(acceptedEpoch: 4)
         #expect(leader.actions() == [])
@@ -14,14 +14,14 @@ struct LeaderDiscoveryTests {
         #expect(leader.machine.phase == .awaitingEpochAcks)
     }
 
-    @Test("The own promise counts as well")
+    @Test("A new leader chooses an epoch above its own accepted epoch if that is the highest")
     func ownPromise() throws {
         var leader = try LeaderHarness(acceptedEpoch: 9)
         _ = leader.introduce(2, acceptedEpoch: 6)
         #expect(leader.actions() == [.saveAcceptedEpoch(10)])
     }
 
-    @Test("Followers store their promises while the leader does, and the phase ends only with the leader's")
+    @Test("A leader sends LEADERINFO while it stores the accepted epoch, but proceeds only once that is stored")
     func storedFirst() throws {
         var leader = try LeaderHarness()
         leader.savesAtOnce = false
@@ -37,7 +37,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveCurrentEpoch(1)])
     }
 
-    @Test("LEADERINFO looks as captured, but for the byte with the level of revalidation")
+    @Test("LEADERINFO matches the bytes captured from Apache, except for an added revalidation level")
     func captured() throws {
         // Heartbeats would add their interval to the packet.
         var leader = try LeaderHarness() { $0.disableHeartbeatsAndLeases() }
@@ -47,7 +47,7 @@ struct LeaderDiscoveryTests {
         #expect(packet.bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined() == hex)
     }
 
-    @Test("Observers raise the epoch while it is open, but are no part of the quorum")
+    @Test("An observer's accepted epoch raises the new epoch, but the observer does not count towards the quorum")
     func observersRaise() throws {
         var leader = try LeaderHarness(observers: [4])
         let observer = leader.introduce(4, acceptedEpoch: 8, observer: true)
@@ -57,7 +57,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(observer) == [Sent(.leaderInfo, zxid(9, 0))])
     }
 
-    @Test("A server that nobody lists is no part of the quorum, as whatever it comes")
+    @Test("An unlisted server, or a voter that joins as an observer, does not count towards choosing the epoch")
     func unlisted() throws {
         var leader = try LeaderHarness()
         _ = leader.introduce(9)
@@ -67,7 +67,7 @@ struct LeaderDiscoveryTests {
     }
 
     @Test(
-        "A server that nobody lists does not raise the epoch, however much it has promised", arguments: [false, true])
+        "An unlisted server does not raise the new epoch, however high its accepted epoch is", arguments: [false, true])
     func unlistedEpoch(isObserver: Bool) throws {
         var leader = try LeaderHarness()
         let stranger = leader.introduce(9, acceptedEpoch: 0x7FFF_FFFE, observer: isObserver)
@@ -77,7 +77,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(stranger) == [Sent(.leaderInfo, zxid(5, 0))], "It may follow if it can, or leave.")
     }
 
-    @Test("A server of the configuration to come raises the epoch like any other")
+    @Test("A server that only the pending configuration lists raises the new epoch like any other member")
     func comingEpoch() throws {
         let coming = try ensemble(voters: [1, 2, 3, 4]).with(version: 7)
         var leader = try LeaderHarness(lastSeen: coming)
@@ -87,7 +87,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions().contains(.saveAcceptedEpoch(9)))
     }
 
-    @Test("Late learners get the epoch as it is, whatever they promised")
+    @Test("A learner that connects after the epoch was chosen is sent that epoch, even if it accepted a higher one")
     func lateLearner() throws {
         var leader = try LeaderHarness()
         _ = leader.introduce(2)
@@ -96,7 +96,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveAcceptedEpoch(1)])
     }
 
-    @Test("A voter that has promised a later epoch, and is missing, has the leader make way for another election")
+    @Test("A leader steps down when a voter that is not yet connected arrives with a higher accepted epoch")
     func promisedLater() throws {
         func leading() throws -> LeaderHarness {
             var leader = try LeaderHarness(acceptedEpoch: 4)
@@ -106,7 +106,8 @@ struct LeaderDiscoveryTests {
         var leader = try leading()
         _ = leader.introduce(3, acceptedEpoch: 6)
         #expect(leader.machine.phase == .steppedDown)
-        // What it promised is this epoch; or it does not vote; or it is here under the same name; or there is no later one.
+        // The leader stays if the learner accepted this very epoch, is no voter, is already connected, or accepted the
+        // highest possible epoch.
         leader = try leading()
         _ = leader.introduce(3, acceptedEpoch: 5)
         _ = leader.introduce(9, acceptedEpoch: 6)
@@ -115,7 +116,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.machine.phase == .leading)
     }
 
-    @Test("An ensemble of one needs nobody")
+    @Test("The only voter of an ensemble becomes the active leader and commits without any learner")
     func single() throws {
         var leader = try LeaderHarness(voters: [1], acceptedEpoch: 2)
         #expect(
@@ -125,7 +126,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.commit(through: zxid(3, 1))])
     }
 
-    @Test("A learner with a newer epoch or a newer zxid is sent away, one with the same history is not")
+    @Test("During discovery a leader disconnects a learner whose history is newer than its own, and no other")
     func learnerAhead() throws {
         for (current, last, isAhead): (Int64, Zxid, Bool) in [
             (3, zxid(2, 5), false), (3, zxid(2, 6), true), (4, zxid(1, 1), true), (2, zxid(9, 9), false),
@@ -140,7 +141,7 @@ struct LeaderDiscoveryTests {
         }
     }
 
-    @Test("Once a quorum has acknowledged, a learner ahead is brought into line instead")
+    @Test("Once a quorum has acknowledged the epoch, a leader truncates a learner that is ahead of it")
     func learnerAheadLater() throws {
         var leader = try LeaderHarness(acceptedEpoch: 3, currentEpoch: 3, lastZxid: zxid(2, 5))
         _ = leader.join(2, current: 3, last: zxid(2, 5))
@@ -148,7 +149,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(three).dropFirst().first == Sent(.truncate, zxid(2, 5)))
     }
 
-    @Test("A learner that has promised this epoch before is not counted, but not sent away either")
+    @Test("A learner that had already accepted the epoch stays connected but does not count towards its quorum")
     func promisedBefore() throws {
         var leader = try LeaderHarness()
         let two = leader.introduce(2)
@@ -160,14 +161,14 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.saveCurrentEpoch(1)])
     }
 
-    @Test("A learner without a database is not counted")
+    @Test("A learner without a database does not count towards the quorum that acknowledges the epoch")
     func blankLearner() throws {
         var leader = try LeaderHarness()
         _ = leader.join(2, last: Zxid(rawValue: -1))
         #expect(leader.machine.phase == .awaitingEpochAcks)
     }
 
-    @Test("Followers are synchronised while the leader stores its current epoch, and it leads only afterwards")
+    @Test("A leader synchronises followers while it stores its current epoch, but leads only once that is stored")
     func currentEpochFirst() throws {
         var leader = try LeaderHarness()
         leader.savesAtOnce = false
@@ -186,7 +187,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.machine.phase == .leading)
     }
 
-    @Test("The only voter synchronises its observers after it has stored the epoch, and with it the id of its history")
+    @Test("The only voter synchronises its observers only after it has stored its current epoch")
     func onlyVoter() throws {
         var leader = try LeaderHarness(voters: [1], observers: [2])
         leader.savesAtOnce = false
@@ -201,7 +202,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(observer) == [.diff(0, 0), .newLeader(1)])
     }
 
-    @Test("Receipts that nobody waits for are ignored")
+    @Test("A leader ignores disk completions that it is not waiting for")
     func strayReceipts() throws {
         var leader = try LeaderHarness()
         leader.perform { $0.savedAcceptedEpoch(now: $1) }
@@ -211,7 +212,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [])
     }
 
-    @Test("A learner with a newer configuration is sent away")
+    @Test("A leader disconnects a learner that has a newer configuration version")
     func newerConfiguration() throws {
         var leader = try LeaderHarness(configuration: try ensemble(voters: [1, 2, 3], version: 5))
         let same = leader.introduce(2, version: 5)
@@ -221,7 +222,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions() == [.close(newer, .configurationIsNewer(6))])
     }
 
-    @Test("A learner that calls itself by the leader's number is sent away")
+    @Test("A leader disconnects a learner that claims the leader's own id")
     func myself() throws {
         var leader = try LeaderHarness()
         let link = leader.introduce(1)
@@ -229,7 +230,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.machine.phase == .gatheringEpochs)
     }
 
-    @Test("A server that comes back counts once")
+    @Test("Two connections with the same server id count once towards choosing the epoch")
     func twice() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
         let old = leader.introduce(2)
@@ -242,7 +243,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(new).count == 1)
     }
 
-    @Test("A server that comes back takes the place of its old connection when it has caught up, and no sooner")
+    @Test("A leader closes a server's other connections only when its new connection has caught up")
     func replaced() throws {
         var leader = try LeaderHarness()
         let link = leader.lead(with: [2])[0]
@@ -257,7 +258,7 @@ struct LeaderDiscoveryTests {
             leader.actions() == [.close(link, .replaced), .close(impostor, .replaced), .synchronised(new, server(2))])
     }
 
-    @Test("Learners without a number are served, two at a time")
+    @Test("A leader synchronises two observers that connect at the same time without a server id")
     func anonymous() throws {
         var leader = try LeaderHarness()
         let first = leader.connect()
@@ -270,7 +271,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.sent(second) == [.diff(0, 0), .newLeader(1)])
     }
 
-    @Test("Learners of old releases get no LEADERINFO and no configuration")
+    @Test("A leader sends neither LEADERINFO nor a configuration to a learner with the old protocol version")
     func oldRelease() throws {
         var leader = try LeaderHarness()
         let old = leader.connect()
@@ -283,7 +284,7 @@ struct LeaderDiscoveryTests {
         #expect(packets.last?.data == nil)
     }
 
-    @Test("An epoch behind which there is no room ends the connection, not the leader")
+    @Test("A leader disconnects a learner at the highest possible epoch, and steps down if it is at that epoch itself")
     func lastEpoch() throws {
         var leader = try LeaderHarness()
         let link = leader.introduce(2, acceptedEpoch: 0x7FFF_FFFF)
@@ -295,7 +296,7 @@ struct LeaderDiscoveryTests {
         #expect(last.actions() == [.stepDown(reason: "epoch 2147483647 is the highest possible epoch")])
     }
 
-    @Test("With weights, one server may be a quorum")
+    @Test("A leader whose weight alone is a quorum becomes active without followers")
     func weights() throws {
         let members = try ensemble(voters: [1, 2, 3]).members
         let configuration = try EnsembleConfiguration(
@@ -306,7 +307,7 @@ struct LeaderDiscoveryTests {
         #expect(leader.actions().last == .activate(epoch: 1))
     }
 
-    @Test("With two groups of two, a majority of servers in one group decides nothing")
+    @Test("With two groups, a leader chooses the epoch only once a majority of each group has connected")
     func groups() throws {
         let configuration = try EnsembleConfiguration(
             members: try ensemble(voters: [1, 2, 3, 4, 5, 6]).members,

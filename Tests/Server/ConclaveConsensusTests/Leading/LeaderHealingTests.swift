@@ -5,7 +5,7 @@ import Testing
 
 /// A leader, and servers that have lost their disks.
 struct LeaderHealingTests {
-    @Test("One that has forgotten hears nothing before a quorum of the others has followed since it came")
+    @Test("A leader sends LEADERINFO to a learner that lost its data only after a quorum has answered a new ping")
     func held() throws {
         var harness = try LeaderHarness()
         let follower = harness.lead(with: [2])[0]
@@ -19,7 +19,7 @@ struct LeaderHealingTests {
         #expect(harness.sent(link).map(\.kind) == [.leaderInfo])
     }
 
-    @Test("A leader that stood still for initLimit counts no promise from before")
+    @Test("A leader that was stalled for initLimit steps down instead of counting a delayed ACKEPOCH")
     func oldPromise() throws {
         var harness = try LeaderHarness()
         let link = harness.introduce(2)
@@ -30,7 +30,7 @@ struct LeaderHealingTests {
         #expect(harness.machine.phase == .steppedDown)
     }
 
-    @Test("Messages about entries read back, are no votes, and survive being cut and changed")
+    @Test("Repair messages round-trip, never parse as votes, and are not misread when truncated, altered or too long")
     func messages() throws {
         let zxid = Zxid(epoch: 3, counter: 9)
         for message in [RepairMessage.wanted([zxid, .zero]), .found([.init(zxid: zxid, bytes: [1, 2, 3])])] {

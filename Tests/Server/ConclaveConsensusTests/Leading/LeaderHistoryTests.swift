@@ -16,7 +16,7 @@ struct LeaderHistoryTests {
         return leader
     }
 
-    @Test("What is not in memory comes from the logs, the rest from memory")
+    @Test("A leader sends a DIFF from its log files first and continues with the transactions in memory")
     func history() throws {
         var leader = try leader()
         let three = leader.join(3, current: 2, last: zxid(2, 2))
@@ -30,7 +30,7 @@ struct LeaderHistoryTests {
                 == [.diff(2, 9)] + Sent.committed(2, 3...9) + [.newLeader(3), Sent(.proposal, zxid(3, 1))])
     }
 
-    @Test("The logs may come in parts; the next is asked for when the last has left")
+    @Test("A leader reads its log files for a learner in parts, each after the previous part has been sent")
     func historyInParts() throws {
         var leader = try leader { $0.learnerBurstBytes = 80 }
         let three = leader.join(3, current: 2, last: zxid(2, 1))
@@ -51,7 +51,7 @@ struct LeaderHistoryTests {
         #expect(rest == Sent.committed(2, 5...9) + [.newLeader(3)])
     }
 
-    @Test("A learner for which too much comes while it takes a snapshot goes on from the logs")
+    @Test("A learner whose queue overflows during a snapshot transfer is caught up from the leader's log files")
     func overrun() throws {
         var leader = try LeaderHarness(
             acceptedEpoch: 2, currentEpoch: 2, lastZxid: zxid(2, 9),
@@ -78,7 +78,7 @@ struct LeaderHistoryTests {
         #expect(leader.sent(three) == [Sent(.proposal, zxid(3, 21))])
     }
 
-    @Test("A begin of an epoch that no log has is found between its neighbours")
+    @Test("A learner at the start of an epoch, a zxid that no log contains, still gets a DIFF from the log files")
     func historyFromEpochBegin() throws {
         var leader = try LeaderHarness(
             acceptedEpoch: 3, currentEpoch: 3, lastZxid: zxid(3, 4), history: makeLog(after: zxid(3, 2), (3, 3...4)))
@@ -90,7 +90,7 @@ struct LeaderHistoryTests {
         #expect(Array(leader.sent(two).dropFirst()) == expected)
     }
 
-    @Test("Memory that begins with an epoch goes on where the logs end")
+    @Test("A DIFF continues from the log files into memory when the transactions in memory start a new epoch")
     func historyUpToEpochBegin() throws {
         var leader = try LeaderHarness(
             acceptedEpoch: 3, currentEpoch: 3, lastZxid: zxid(3, 2), history: makeLog(after: zxid(3, 0), (3, 1...2)))
@@ -103,7 +103,7 @@ struct LeaderHistoryTests {
     }
 
     @Test(
-        "Without logs that begin early enough and have no hole, a snapshot is sent",
+        "A leader sends a snapshot if its log files do not cover exactly the range that the learner needs",
         arguments: [nil, [], [3, 4], [1, 3, 4], [1], [1, 2, 3, 4, 5]] as [[UInt32]?])
     func historyMissing(counters: [UInt32]?) throws {
         var leader = try leader()
@@ -117,7 +117,7 @@ struct LeaderHistoryTests {
         #expect(leader.sent(three) == [Sent(.snapshot, zxid(3, 0)), .newLeader(3)])
     }
 
-    @Test("A place of another epoch that the logs do not have means a snapshot")
+    @Test("A leader sends a snapshot if the learner's last zxid is from an older epoch and not in the log files")
     func historyOfAnotherEpoch() throws {
         var leader = try leader()
         let three = leader.join(3, current: 2, last: zxid(1, 9))
@@ -127,7 +127,7 @@ struct LeaderHistoryTests {
         #expect(leader.actions() == [.needSnapshot(three)])
     }
 
-    @Test("Logs that vanish half-way end the connection")
+    @Test("A leader disconnects a learner when the log files disappear in the middle of its DIFF")
     func historyLost() throws {
         var leader = try leader()
         let three = leader.join(3, current: 2, last: zxid(2, 1))
@@ -140,7 +140,7 @@ struct LeaderHistoryTests {
         }
     }
 
-    @Test("An answer for a learner that has gone is ignored")
+    @Test("A leader ignores log reads and snapshot completions for a learner that has disconnected")
     func goneMeanwhile() throws {
         var leader = try leader()
         let three = leader.join(3, current: 2, last: zxid(2, 1))

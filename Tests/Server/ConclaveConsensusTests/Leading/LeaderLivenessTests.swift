@@ -29,7 +29,7 @@ struct LeaderLivenessTests {
 
     // MARK: Whether it still leads
 
-    @Test("A leader is known to have led when it sent the pings that a quorum has answered")
+    @Test("A leader counts as confirmed as of the send time of the latest ping that a quorum has answered")
     func followed() throws {
         // Heartbeats would hide the timing of the other pings.
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5]) { $0.disableHeartbeatsAndLeases() }
@@ -61,7 +61,7 @@ struct LeaderLivenessTests {
         #expect(leader.machine.followedAt == nil)
     }
 
-    @Test("Pings in front of UPTODATE are not answered, and are not waited for")
+    @Test("A leader expects no answer to pings that it sent to a learner before UPTODATE")
     func earlyPings() throws {
         var leader = try LeaderHarness()
         _ = leader.lead(with: [2])
@@ -75,7 +75,7 @@ struct LeaderLivenessTests {
         #expect(leader.machine.followedAt == sent)
     }
 
-    @Test("One that decides alone needs nobody's word")
+    @Test("A leader that is the only voter counts as confirmed forever, without pings")
     func alone() throws {
         var leader = try LeaderHarness(voters: [1], observers: [2])
         _ = leader.lead(with: [])
@@ -84,7 +84,7 @@ struct LeaderLivenessTests {
 
     // MARK: Too late
 
-    @Test("Without a quorum of epochs the leader gives up after initLimit, not a millisecond earlier")
+    @Test("A leader that no quorum connects to steps down exactly at initLimit")
     func noEpochs() throws {
         var leader = try LeaderHarness()
         _ = leader.connect()
@@ -96,7 +96,7 @@ struct LeaderLivenessTests {
         #expect(leader.machine.nextDeadline == .distantFuture)
     }
 
-    @Test("Each step has its own initLimit: epochs, their acknowledgement, NEWLEADER")
+    @Test("A leader allows a full initLimit each for gathering epochs, for ACKEPOCH and for the NEWLEADER quorum")
     func eachStep() throws {
         var leader = try LeaderHarness()
         leader.advance(milliseconds: 10 * tick - 1)
@@ -110,7 +110,7 @@ struct LeaderLivenessTests {
         #expect(stepsDown(&leader))
     }
 
-    @Test("A snapshot may take longer than initLimit, as long as it gets on")
+    @Test("A snapshot transfer to a follower may take longer than initLimit as long as it makes progress")
     func longSnapshot() throws {
         var leader = try LeaderHarness { $0.forceSnapshotSync = true }
         let two = leader.join(2)
@@ -125,7 +125,7 @@ struct LeaderLivenessTests {
         #expect(leader.machine.phase == .leading)
     }
 
-    @Test("A snapshot that does not get on ends the connection")
+    @Test("A leader disconnects a learner whose snapshot transfer makes no progress for initLimit")
     func stuckSnapshot() throws {
         var leader = try LeaderHarness { $0.forceSnapshotSync = true }
         var links: [LinkID] = []
@@ -145,7 +145,7 @@ struct LeaderLivenessTests {
         #expect(leader.actions() == [.close(links[1], .silent(milliseconds: 10 * tick))])
     }
 
-    @Test("While the epoch is open, a voter that looks when the wait is over ends the attempt")
+    @Test("A leader that has not chosen its epoch after one second steps down when a voter is still looking")
     func lookingVoter() throws {
         var leader = try LeaderHarness()
         leader.advance(milliseconds: 999)
@@ -164,7 +164,9 @@ struct LeaderLivenessTests {
         #expect(!stepsDown(&busy), "The epoch is fixed.")
     }
 
-    @Test("The wait can be of any length, or have no end but that of the phase", arguments: [-1, 0, 3_000])
+    @Test(
+        "maximumWaitForEpochMilliseconds sets when a looking voter makes a new leader step down; -1 means never",
+        arguments: [-1, 0, 3_000])
     func lookingVoterWithLimit(limit: Int64) throws {
         var leader = try LeaderHarness { $0.maximumWaitForEpochMilliseconds = limit }
         leader.advance(milliseconds: 2_999)
@@ -175,7 +177,7 @@ struct LeaderLivenessTests {
         #expect(stepsDown(&leader) == (limit == 3_000))
     }
 
-    @Test("A quorum that leaves while it catches up ends the wait, unless it comes back at once")
+    @Test("A new leader steps down when its quorum disconnects during discovery, unless it reconnects promptly")
     func leftEarly() throws {
         var leader = try LeaderHarness()
         let two = leader.introduce(2)
@@ -193,7 +195,7 @@ struct LeaderLivenessTests {
 
     // MARK: Pings
 
-    @Test("Every half tick a ping with the newest proposal goes to all that are streaming")
+    @Test("Every half tick a leader sends a ping with its last proposed zxid to each learner past NEWLEADER")
     func pings() throws {
         // Heartbeats would hide the timing of the other pings.
         var leader = try LeaderHarness(observers: [4]) { $0.disableHeartbeatsAndLeases() }
@@ -215,7 +217,7 @@ struct LeaderLivenessTests {
         #expect(leader.packets(links[0]) == [ping])
     }
 
-    @Test("No pings are sent before the leader is active")
+    @Test("A leader sends no pings before it is active")
     func noEarlyPings() throws {
         var leader = try LeaderHarness()
         let two = leader.join(2)
@@ -224,7 +226,7 @@ struct LeaderLivenessTests {
         #expect(leader.packets(two) == [])
     }
 
-    @Test("The answer to a ping says which sessions were heard of")
+    @Test("A leader reports the sessions in a ping reply, and only a reply with a zxid confirms its leadership")
     func touches() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -243,7 +245,7 @@ struct LeaderLivenessTests {
 
     // MARK: Silence
 
-    @Test("A learner that is silent for syncLimit is dropped; any packet keeps it")
+    @Test("A leader disconnects a learner that is silent for syncLimit, and any packet restarts that timeout")
     func silence() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3])
         let links = leader.lead(with: [2, 3])
@@ -255,7 +257,7 @@ struct LeaderLivenessTests {
         #expect(leader.actions() == [.close(links[1], .silent(milliseconds: 5 * tick))])
     }
 
-    @Test("Whoever does not say who it is, or does not acknowledge the epoch, is dropped after initLimit")
+    @Test("A leader disconnects a learner that does not introduce itself or acknowledge the epoch within initLimit")
     func silentBeginners() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -270,7 +272,7 @@ struct LeaderLivenessTests {
             ])
     }
 
-    @Test("Whoever waits for the others to decide is not dropped for it")
+    @Test("A leader does not time out a learner that is only waiting for a quorum to connect")
     func patience() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
         let two = leader.introduce(2)
@@ -281,7 +283,7 @@ struct LeaderLivenessTests {
         #expect(leader.sent(two).count == 1)
     }
 
-    @Test("A learner that answers pings but does not acknowledge a proposal for syncLimit is dropped")
+    @Test("A leader disconnects a follower that answers pings but does not acknowledge a proposal for syncLimit")
     func slow() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3])
         let links = leader.lead(with: [2, 3])
@@ -294,7 +296,7 @@ struct LeaderLivenessTests {
     }
 
     @Test(
-        "A learner that is still receiving a proposal has initLimit, or any time if nobody commits without it",
+        "A follower that is still receiving a proposal gets initLimit, or unlimited time while it is uncommitted",
         arguments: [true, false])
     func receiving(isCommitted: Bool) throws {
         var leader = try LeaderHarness(voters: [1, 2, 3])
@@ -323,7 +325,7 @@ struct LeaderLivenessTests {
         #expect(leader.actions() == (isCommitted ? [.close(links[1], .slow(zxid(1, 1)))] : []))
     }
 
-    @Test("A learner that lags but keeps acknowledging is not slow")
+    @Test("A leader keeps a follower that lags behind but continues to acknowledge proposals")
     func lagging() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3])
         let links = leader.lead(with: [2, 3])

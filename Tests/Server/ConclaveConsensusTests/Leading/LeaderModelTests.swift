@@ -7,7 +7,8 @@ import Testing
 /// A leader among simple learners, over connections that are slow, cut messages anywhere and break.
 @Suite(.aside) struct LeaderModelTests {
     @Test(
-        "What is committed stays in the logs of a quorum, and everybody ends with the same history", arguments: 0..<60)
+        "Over faulty connections, committed proposals stay in a quorum of logs and all learners converge",
+        arguments: 0..<60)
     func history(seed: UInt64) throws {
         var model = try LeaderModel(seed: seed, voters: 3 + Int64(seed % 3), observers: Int64(seed % 2))
         for _ in 0..<1500 where !model.isOver { try model.step(faults: true) }

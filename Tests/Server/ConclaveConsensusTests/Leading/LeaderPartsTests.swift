@@ -7,10 +7,10 @@ import Testing
 private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
 struct ProposalTrackerTests {
-    @Test("The commit point is where a count for each proposal ends, for all acknowledgements of four servers")
+    @Test("The commit point matches a per-proposal quorum count for every acknowledgement state of four servers")
     func commitPoint() throws {
         let (old, new) = (try ensemble(voters: [1, 2, 3]), try ensemble(voters: [2, 3, 4]))
-        // A change at 4 stands for none.
+        // There are only three proposals, so a change at 4 means no reconfiguration.
         for change in UInt32(1)...4 {
             var quorum = JointQuorum(old, leader: 1)
             if change < 4 { quorum.propose(new, at: zxid(1, change)) }
@@ -28,7 +28,7 @@ struct ProposalTrackerTests {
         }
     }
 
-    @Test("An acknowledgement goes back only by being forgotten")
+    @Test("The proposal tracker keeps a server's highest acknowledgement until it is told to forget that server")
     func forgetting() {
         var tracker = ProposalTracker(after: zxid(1, 0))
         tracker.acknowledge(zxid(1, 2), by: 2)
@@ -40,7 +40,7 @@ struct ProposalTrackerTests {
 }
 
 struct JointQuorumTests {
-    @Test("Both configurations decide until the coming one is installed")
+    @Test("A joint quorum needs a majority of both configurations until the pending one is installed")
     func both() throws {
         var quorum = JointQuorum(try ensemble(voters: [1, 2, 3]), leader: 1)
         quorum.propose(try ensemble(voters: [1, 4, 5]), at: zxid(1, 1))
@@ -50,7 +50,7 @@ struct JointQuorumTests {
         #expect(sets.map { quorum.decidesWithLeader($0.contains) } == [false, true, true])
     }
 
-    @Test("A leader that leaves names the voter with the longest log, and the lowest id among equals")
+    @Test("A removed leader designates the new voter with the longest log, and the lowest id among equals")
     func successor() throws {
         var quorum = JointQuorum(try ensemble(voters: [1, 2, 3]), leader: 1)
         quorum.propose(try ensemble(voters: [3, 4, 5]), at: zxid(1, 1))
@@ -59,7 +59,7 @@ struct JointQuorumTests {
 }
 
 struct LeaderLeaseTests {
-    @Test("A lease counts from the ping that a quorum has answered, and is renewed only while it is wanted")
+    @Test("A leader's lease starts at the ping that a quorum answered, and is renewed only while it is in use")
     func renewal() throws {
         var options = EnsembleOptions(myID: 1)
         options.leaseMilliseconds = 100
@@ -80,7 +80,7 @@ struct LeaderLeaseTests {
 
 struct LearnerStreamTests {
     @Test(
-        "Behind a snapshot packets wait up to the limit; one byte more gives up the queue or the learner",
+        "A learner's queue during a snapshot fills to its limit; one more byte drops the queue or the learner",
         arguments: [true, false])
     func limit(hasLogs: Bool) {
         var options = EnsembleOptions(myID: 1)
@@ -111,7 +111,7 @@ struct LearnerSetTests {
         learners[0].enter(.serving, now: .start)
     }
 
-    @Test("A batch leaves the packets of the one before intact, and a small one holds no large buffer")
+    @Test("Sending a batch of proposals leaves earlier packets intact, and a small batch retains no large buffer")
     mutating func buffers() {
         let proposals = [proposal(1, 1, data: Array(repeating: 7, count: 9_000)), proposal(1, 2), proposal(1, 3)]
         for one in proposals { learners.propose([one], now: .start, into: &actions) }
@@ -122,7 +122,7 @@ struct LearnerSetTests {
         #expect(sent.map { $0.capacity < 1_000 } == [false, true, true])
     }
 
-    @Test("A doubted connection counts again when it acknowledges more, not by answering a ping that nobody sent")
+    @Test("A distrusted learner connection is trusted again after a new acknowledgement, not an unsolicited ping")
     mutating func doubt() {
         learners[0].acknowledged(zxid(1, 1))
         learners[0].doubt(through: zxid(1, 1))

@@ -24,7 +24,7 @@ struct LeaderQuorumLossTests {
         leader.actions().contains { if case .stepDown = $0 { true } else { false } }
     }
 
-    @Test("A leader with too few followers steps down at the next tick")
+    @Test("A leader that has lost its quorum of followers steps down at the next tick")
     func quorumLost() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -38,7 +38,7 @@ struct LeaderQuorumLossTests {
         #expect(leader.actions() == [.stepDown(reason: "quorum lost: too few followers are left")])
     }
 
-    @Test("Observers and unlisted followers do not keep a leader")
+    @Test("A leader steps down when only observers and unlisted followers remain connected")
     func observersDoNotKeep() throws {
         var leader = try LeaderHarness(observers: [4])
         let links = leader.lead(with: [2])
@@ -51,7 +51,7 @@ struct LeaderQuorumLossTests {
         #expect(stepsDown(&leader))
     }
 
-    @Test("A follower that comes back before the tick saves the leader")
+    @Test("A leader keeps leading if the follower that it needs reconnects before the next tick")
     func backInTime() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -64,7 +64,7 @@ struct LeaderQuorumLossTests {
         #expect(leader.sent(again) == [Sent(.leaderInfo, zxid(1, 0))])
     }
 
-    @Test("A leader that has stepped down does nothing any more")
+    @Test("A leader that has stepped down ignores all further events")
     func afterwards() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -85,7 +85,7 @@ struct LeaderQuorumLossTests {
         #expect(leader.packets(link) == [])
     }
 
-    @Test("The deadline is the next pass, or the end of the step if that comes first")
+    @Test("A leader's next deadline is its next periodic check, or the end of the current phase if that is earlier")
     func deadlines() throws {
         var leader = try LeaderHarness { $0.initLimit = 1 }
         #expect(leader.machine.nextDeadline == leader.now.advanced(byMilliseconds: 1000))
@@ -95,7 +95,7 @@ struct LeaderQuorumLossTests {
         #expect(stepsDown(&leader))
     }
 
-    @Test("A long pause of the whole server costs one pass, not many")
+    @Test("After a long pause of its process a leader sends one ping, not one for every missed interval")
     func pause() throws {
         // Heartbeats would hide the timing of the other pings.
         var leader = try LeaderHarness() { $0.disableHeartbeatsAndLeases() }

@@ -13,7 +13,7 @@ struct LeaderReconfigurationTests {
         leader.propose()
     }
 
-    @Test("With changes allowed, the first leader gives the configuration its own epoch as version")
+    @Test("With reconfig on, the first leader sets the configuration version to the starting zxid of its epoch")
     func firstVersion() throws {
         var leader = try LeaderHarness { $0.reconfigEnabled = true }
         let two = leader.join(2)
@@ -29,7 +29,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.machine.pending == nil)
     }
 
-    @Test("A configuration that has a version keeps it")
+    @Test("A new leader keeps the version of a configuration that already has one")
     func laterVersion() throws {
         var leader = try LeaderHarness(configuration: try ensemble(voters: [1, 2, 3], version: 77)) {
             $0.reconfigEnabled = true
@@ -41,7 +41,7 @@ struct LeaderReconfigurationTests {
         #expect(!leader.actions().contains { if case .adopt = $0 { true } else { false } })
     }
 
-    @Test("A change that was found needs both quorums from the first step on")
+    @Test("A new leader with a pending configuration needs a quorum of both configurations in every phase")
     func foundChange() throws {
         let coming = try ensemble(voters: [1, 4, 5], version: 9)
         var leader = try LeaderHarness(lastSeen: coming)
@@ -62,7 +62,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.machine.configuration == coming)
     }
 
-    @Test("A found change that removes the leader is brought into force, and then another one leads")
+    @Test("A new leader that the pending configuration removes installs it, designates a successor and steps down")
     func foundChangeWithoutMe() throws {
         let coming = try ensemble(voters: [2, 3], version: 9)
         var leader = try LeaderHarness(lastSeen: coming)
@@ -84,7 +84,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.actions() == [.stepDown(reason: "another server leads under the new configuration")])
     }
 
-    @Test("A change, and what follows it, needs both quorums; what came before does not")
+    @Test("A reconfiguration needs both quorums to commit, earlier proposals only the old, and later ones the new")
     func bothQuorums() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -116,7 +116,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.sent(links[1]) == [Sent(.commit, zxid(1, 3))])
     }
 
-    @Test("Observers get the proposal with the activation")
+    @Test("A leader sends observers a committed reconfiguration as INFORMANDACTIVATE with the proposal's bytes")
     func observers() throws {
         var leader = try LeaderHarness(observers: [6])
         let links = leader.lead(with: [2])
@@ -130,7 +130,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.packets(observer) == [QuorumPacket(.informAndActivate, zxid: zxid(1, 1), data: data)])
     }
 
-    @Test("A leader that is removed names the voter that has logged the most, and commits nothing more")
+    @Test("A leader that a reconfiguration removes designates the voter with the longest log and commits no more")
     func removesItself() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4])
         let links = leader.lead(with: [2, 3, 4])
@@ -152,7 +152,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.actions() == [.stepDown(reason: "another server leads under the new configuration")])
     }
 
-    @Test("A leader that retires does not wait for ever for its learners to leave")
+    @Test("A removed leader steps down after syncLimit even if its learners stay connected")
     func retiresInTime() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -168,7 +168,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.actions() == [.stepDown(reason: "another server leads under the new configuration")])
     }
 
-    @Test("A leader whose quorum address changes does not go on under it")
+    @Test("A leader whose quorum address is reconfigured designates another server as leader")
     func newAddress() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -181,7 +181,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1)), .adopt(coming, leader: server(3))])
     }
 
-    @Test("The acknowledgements of a removed server do not count, but it is still served")
+    @Test("A removed server still receives proposals and commits, but its acknowledgements do not count")
     func removedServer() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4])
         let links = leader.lead(with: [2, 3, 4])
@@ -200,7 +200,7 @@ struct LeaderReconfigurationTests {
         #expect(leader.sent(links[2]) == [Sent(.proposal, zxid(1, 2)), Sent(.commit, zxid(1, 2))])
     }
 
-    @Test("A learner that joins while a change is under way is told the configuration in force")
+    @Test("A learner that joins during a reconfiguration gets the current configuration in NEWLEADER")
     func joinsMeanwhile() throws {
         var leader = try LeaderHarness()
         _ = leader.lead(with: [2])
@@ -211,7 +211,7 @@ struct LeaderReconfigurationTests {
         #expect(packets.last?.data == Array(try ensemble(voters: [1, 2, 3]).text.utf8))
     }
 
-    @Test("Only followers that have caught up count for the quorum of a coming configuration")
+    @Test("A leader lists as synced only itself and the connected followers that have caught up")
     func quorumOfComing() throws {
         var leader = try LeaderHarness(observers: [6])
         let links = leader.lead(with: [2])

@@ -11,7 +11,7 @@ struct LeaderRelayingTests {
             history: makeLog(after: zxid(3, 0), (3, 1...4)))
     }
 
-    @Test("An observer that is ahead of its follower waits until that has caught up, and loses nothing")
+    @Test("An observer that is ahead of its relaying follower waits for it to catch up and then gets a DIFF")
     func ahead() throws {
         var follower = try follower()
         let link = follower.join(4, acceptedEpoch: 3, current: 3, last: zxid(3, 6), observer: true)
@@ -32,7 +32,7 @@ struct LeaderRelayingTests {
         #expect(try LeaderInfo(packet.data).revalidation == level)
     }
 
-    @Test("An observer that comes from an earlier epoch does not wait")
+    @Test("A relaying follower starts to synchronise an observer from an earlier epoch without waiting")
     func fromBefore() throws {
         var follower = try follower()
         let link = follower.join(4, acceptedEpoch: 2, current: 2, last: zxid(2, 9), observer: true)

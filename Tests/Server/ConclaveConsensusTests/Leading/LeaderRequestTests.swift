@@ -7,7 +7,7 @@ import Testing
 struct LeaderRequestTests {
     // MARK: Syncs
 
-    @Test("A sync is answered at once if nothing is under way")
+    @Test("A leader answers a sync request at once if no proposal is outstanding")
     func syncAtOnce() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -17,7 +17,7 @@ struct LeaderRequestTests {
         #expect(leader.actions() == [])
     }
 
-    @Test("A sync waits for the newest proposal under way, and comes behind its commit")
+    @Test("A leader answers a sync request right after committing the proposals that were outstanding at its arrival")
     func syncWaits() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -37,7 +37,7 @@ struct LeaderRequestTests {
         #expect(leader.sent(links[0]) == [Sent(.commit, zxid(1, 3)), Sent(.sync, .zero)])
     }
 
-    @Test("A sync comes before the commit of what was proposed behind it, although both are committed together")
+    @Test("A leader sends a SYNC reply before the commit of a later proposal, even within one batch of commits")
     func syncBetweenCommits() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -53,7 +53,7 @@ struct LeaderRequestTests {
 
     // MARK: Requests
 
-    @Test("Requests are handed on with the client's identities")
+    @Test("A leader passes a forwarded request on for processing with the client's identities")
     func requests() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -66,7 +66,7 @@ struct LeaderRequestTests {
             leader.actions() == [.forwarded(links[0], request, identities), .forwarded(links[0], request, [])])
     }
 
-    @Test("Who has handed on a client's write, and will answer it, hears last that it is committed")
+    @Test("A leader sends COMMIT last to the follower that forwarded the write")
     func answeringLast() throws {
         var leader = try LeaderHarness(voters: [1, 2, 3, 4, 5])
         let links = leader.lead(with: [2, 3, 4, 5])
@@ -85,7 +85,7 @@ struct LeaderRequestTests {
         }
     }
 
-    @Test("Requests before UPTODATE, and packets that only leaders send, end the connection")
+    @Test("A leader disconnects a learner that sends a request before UPTODATE or a packet of an unexpected type")
     func unexpected() throws {
         var leader = try LeaderHarness()
         _ = leader.lead(with: [2])
@@ -103,7 +103,7 @@ struct LeaderRequestTests {
         }
     }
 
-    @Test("A session is confirmed behind the commits that its client may have seen elsewhere, to observers too")
+    @Test("A leader sends a revalidation answer after the earlier commits, to followers and to observers")
     func confirmedSession() throws {
         var leader = try LeaderHarness(observers: [4])
         let links = leader.lead(with: [2])
@@ -120,7 +120,7 @@ struct LeaderRequestTests {
         #expect(leader.packets(observer).map(\.kind) == [.inform, .revalidate])
     }
 
-    @Test("Sessions are asked for and confirmed")
+    @Test("A leader passes on a session revalidation and sends the answer only while the learner is connected")
     func revalidation() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2])
@@ -136,7 +136,7 @@ struct LeaderRequestTests {
         #expect(leader.packets(links[0]) == [])
     }
 
-    @Test("Bytes that are no packets end that connection and disturb no other")
+    @Test("Random bytes on other connections do not stop a leader from committing with its followers")
     func hostileBytes() throws {
         var leader = try LeaderHarness()
         let links = leader.lead(with: [2, 3])
@@ -159,7 +159,7 @@ struct LeaderRequestTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("Payloads that are cut end the connection")
+    @Test("A leader disconnects a learner that sends a truncated REQUEST, REVALIDATE or PING")
     func cutPayloads() throws {
         var leader = try LeaderHarness()
         _ = leader.lead(with: [2])
@@ -175,7 +175,7 @@ struct LeaderRequestTests {
         }
     }
 
-    @Test("More connections than the limit are closed at once, at the limit and one past")
+    @Test("At its connection limit a leader closes an unidentified connection, or else the new one")
     func linkLimit() throws {
         var leader = try LeaderHarness { $0.learnerLinkLimit = 2 }
         let first = leader.connect()

@@ -4,10 +4,10 @@ import Testing
 
 @testable import ConclaveConsensus
 
-/// Strangers that come under the number of a follower: they must not make the leader doubt for good what the follower has
-/// acknowledged (found by `Tests/Interop/run peers-fire`: writes stood still until the next one).
+/// A second connection that claims a follower's id must not make the leader distrust that follower's acknowledgements
+/// permanently, or writes would stall until the next proposal. `Tests/Interop/run peers-fire` sends such connections.
 struct LeaderStrangerTests {
-    @Test("One blind packet in the manner of an old release, under a follower's number, changes nothing")
+    @Test("An old-protocol FOLLOWERINFO with a connected follower's id is refused and does not block commits")
     func blindPacket() throws {
         var leader = try LeaderHarness()
         let two = leader.lead(with: [2])[0]
@@ -21,7 +21,7 @@ struct LeaderStrangerTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("Whoever answers a ping over the earlier connection is no other than before, and its word counts again")
+    @Test("After a second connection claims a follower's id, a ping reply on the first restores its acknowledgements")
     func doubted() throws {
         var leader = try LeaderHarness()
         let two = leader.lead(with: [2])[0]
@@ -37,7 +37,7 @@ struct LeaderStrangerTests {
         #expect(leader.actions() == [.commit(through: zxid(1, 1))])
     }
 
-    @Test("A ping that was on its way when the other connection came proves nothing")
+    @Test("A reply to a ping sent before a second connection claimed the follower's id restores no acknowledgement")
     func earlierPing() throws {
         var leader = try LeaderHarness()
         let two = leader.lead(with: [2])[0]

@@ -23,14 +23,14 @@ struct LeaderSynchronisationTests {
         return Array(leader.sent(link).dropFirst())
     }
 
-    @Test("A learner that misses nothing gets an empty DIFF")
+    @Test("A learner that is up to date gets an empty DIFF")
     func nothingMissing() throws {
         var leader = try leader()
         #expect(catchUp(&leader, zxid(2, 9)) == [.diff(2, 9), .newLeader(3)])
         #expect(catchUp(&leader, zxid(3, 0)) == [.diff(3, 0), .newLeader(3)])
     }
 
-    @Test("What is missing follows DIFF, each transaction with its COMMIT, for observers too")
+    @Test("A lagging follower or observer gets a DIFF with a PROPOSAL and a COMMIT for each missing transaction")
     func difference() throws {
         for observer in [false, true] {
             var leader = try leader()
@@ -40,7 +40,7 @@ struct LeaderSynchronisationTests {
         }
     }
 
-    @Test("A proposal is sent with the bytes it was made with, and NEWLEADER with the configuration")
+    @Test("A DIFF carries the original bytes of each proposal, and NEWLEADER carries the configuration")
     func contents() throws {
         var leader = try leader()
         let link = leader.join(3, current: 2, last: zxid(2, 8))
@@ -51,13 +51,13 @@ struct LeaderSynchronisationTests {
         #expect(packets.allSatisfy { $0.identities == nil })
     }
 
-    @Test("A learner that logged what the leader never saw is cut")
+    @Test("A learner that logged transactions that the leader never saw gets a TRUNC")
     func truncation() throws {
         var leader = try leader()
         #expect(catchUp(&leader, zxid(2, 10)) == [Sent(.truncate, zxid(2, 9)), .newLeader(3)])
     }
 
-    @Test("Transactions under way follow as proposals, for voters only, and their commits behind NEWLEADER")
+    @Test("A joining follower gets outstanding proposals before NEWLEADER, and an observer only once they commit")
     func underWay() throws {
         var leader = try leader()
         leader.propose(count: 3)
@@ -78,7 +78,7 @@ struct LeaderSynchronisationTests {
         #expect(leader.sent(observer) == [Sent(.inform, zxid(3, 2))])
     }
 
-    @Test("Live traffic goes out behind NEWLEADER, before it is acknowledged")
+    @Test("A leader sends new proposals to a follower after NEWLEADER without waiting for its acknowledgement")
     func liveTraffic() throws {
         var leader = try leader()
         let three = leader.join(3, current: 2, last: zxid(2, 9))
@@ -91,7 +91,7 @@ struct LeaderSynchronisationTests {
 
     // MARK: Snapshots
 
-    @Test("A snapshot comes between its announcement and whatever happens meanwhile")
+    @Test("A leader holds back proposals and commits for a learner until its snapshot has been sent")
     func snapshot() throws {
         var leader = try leader { $0.snapshotSizeFactor = -1 }
         leader.propose(count: 2)
@@ -121,7 +121,7 @@ struct LeaderSynchronisationTests {
             ])
     }
 
-    @Test("A snapshot that is older than the newest commit is completed from memory")
+    @Test("A snapshot that is older than the last commit is followed by the missing transactions from memory")
     func olderSnapshot() throws {
         var leader = try leader { $0.snapshotSizeFactor = -1 }
         let three = leader.join(3, current: 2, last: zxid(2, 1))
@@ -135,7 +135,7 @@ struct LeaderSynchronisationTests {
             leader.sent(three) == [Sent(.snapshot, zxid(3, 1))] + Sent.committed(3, 2...2) + [.newLeader(3)])
     }
 
-    @Test("A snapshot behind which memory has a hole ends the connection")
+    @Test("A leader disconnects a learner if the transactions after its snapshot are no longer in memory")
     func lostSnapshot() throws {
         var leader = try leader { $0.snapshotSizeFactor = -1 }
         let three = leader.join(3, current: 2, last: zxid(2, 1))
@@ -147,7 +147,7 @@ struct LeaderSynchronisationTests {
         }
     }
 
-    @Test("A snapshot taken before the activation is good after it")
+    @Test("A leader can synchronise followers by snapshot both before and after it becomes active")
     func earlySnapshot() throws {
         var leader = try LeaderHarness(acceptedEpoch: 2, currentEpoch: 2, lastZxid: zxid(2, 9)) {
             $0.forceSnapshotSync = true
@@ -164,7 +164,7 @@ struct LeaderSynchronisationTests {
         #expect(leader.sent(three).dropFirst() == [Sent(.snapshot, zxid(3, 0)), .newLeader(3)])
     }
 
-    @Test("An acknowledgement of NEWLEADER before it was sent counts for nothing")
+    @Test("A leader ignores an acknowledgement of NEWLEADER that arrives before NEWLEADER was sent")
     func earlyAcknowledgement() throws {
         var leader = try LeaderHarness { $0.forceSnapshotSync = true }
         let two = leader.join(2)
@@ -179,7 +179,7 @@ struct LeaderSynchronisationTests {
 
     // MARK: Limits
 
-    @Test("What a learner missed goes out in bursts")
+    @Test("A leader sends a DIFF in bursts of limited size, each after the previous one has drained")
     func bursts() throws {
         let size = proposal(2, 1).body.count + 40
         var leader = try leader { $0.learnerBurstBytes = 2 * size }
@@ -197,7 +197,7 @@ struct LeaderSynchronisationTests {
         #expect(leader.sent(three) == [Sent(.proposal, zxid(3, 2))])
     }
 
-    @Test("A learner for which too much waits is dropped, at the limit and one past")
+    @Test("A leader keeps a learner whose queue is at the byte limit and disconnects it one byte beyond")
     func queueLimit() throws {
         let size = proposal(3, 1).body.count + 20
         var limit = 0
@@ -217,7 +217,7 @@ struct LeaderSynchronisationTests {
         }
     }
 
-    @Test("Observers wait their turn for snapshots and differences; voters do not")
+    @Test("Observers beyond the limits on concurrent snapshots and DIFFs are disconnected, but voters are not")
     func concurrentSyncs() throws {
         var leader = try leader {
             $0.concurrentSnapshotLimit = 1
@@ -240,7 +240,7 @@ struct LeaderSynchronisationTests {
         #expect(leader.actions() == [])
     }
 
-    @Test("A leader that comes from an epoch without transactions still has its history")
+    @Test("A leader whose last epoch had no transactions still sends a DIFF from the transactions in memory")
     func historyBeforeEpochBegin() throws {
         var leader = try LeaderHarness(
             acceptedEpoch: 4, currentEpoch: 4, lastZxid: zxid(4, 0), history: makeLog(after: zxid(2, 4), (2, 5...9)))
@@ -250,7 +250,7 @@ struct LeaderSynchronisationTests {
         #expect(leader.sent(three).dropFirst() == [.diff(4, 0), .newLeader(5)])
     }
 
-    @Test("A history that does not end with the own log is not used")
+    @Test("A leader discards in-memory transactions that do not end at its last zxid and reads its log files instead")
     func foreignHistory() throws {
         var leader = try LeaderHarness(
             acceptedEpoch: 2, currentEpoch: 2, lastZxid: zxid(2, 9), history: makeLog(after: zxid(2, 4), (2, 5...8)))

@@ -19,7 +19,7 @@ struct SyncPlanTests {
     }
 
     @Test(
-        "Leader A chooses as observed, its logs being too large to send",
+        "The sync plan matches Apache's observed choices for a leader whose log files are too large to send",
         arguments: [
             (0x2_0000_02BC, .difference(from: 501)), (0x2_0000_02BB, .difference(from: 500)),
             (0x2_0000_00C8, .difference(from: 1)), (0x2_0000_0010, .snapshot), (0x2_0000_0000, .snapshot),
@@ -33,7 +33,7 @@ struct SyncPlanTests {
     }
 
     @Test(
-        "Leader B chooses as observed",
+        "The sync plan matches Apache's observed choices for a restarted leader with no transaction in its epoch",
         arguments: [
             (0x2_0000_02BC, .difference(from: 65)), (0x3_0000_0000, .difference(from: 65)),
             (0x2_0000_02BD, .truncate(to: Zxid(rawValue: 0x2_0000_02BC), from: 65)),
@@ -43,7 +43,7 @@ struct SyncPlanTests {
     }
 
     @Test(
-        "Leader C chooses as observed, its logs being small enough to send",
+        "The sync plan matches Apache's observed choices for a leader whose log files are small enough to send",
         arguments: [
             (0x2_0000_02BC, .difference(from: 69)), (0x3_0000_0000, .difference(from: 69)),
             (0x2_0000_02BD, .snapshot), (0x2_0000_02FF, .snapshot),
@@ -59,14 +59,14 @@ struct SyncPlanTests {
         #expect(plan(learner, 0x4_0000_0005, Self.leaderC, options) == expected)
     }
 
-    @Test("Rule 1: a snapshot if it is forced, even for a learner that misses nothing")
+    @Test("With forceSnapshotSync the sync plan is a snapshot, even for a learner that is up to date")
     func forced() {
         var options = options
         options.forceSnapshotSync = true
         #expect(plan(0x2_0000_02BC, 0x2_0000_02BC, Self.leaderA, options) == .snapshot)
     }
 
-    @Test("Rule 3: a learner ahead is cut, unless it stands at the begin of an epoch")
+    @Test("The sync plan truncates a learner that is ahead, or sends a snapshot if it is at the start of an epoch")
     func ahead() {
         let last = Zxid(rawValue: 0x2_0000_02BC)
         #expect(plan(0x2_0000_0300, last.rawValue, Self.leaderA, options) == .truncate(to: last, from: 501))
@@ -74,7 +74,7 @@ struct SyncPlanTests {
         #expect(plan(0x5_0000_0000, last.rawValue, Self.leaderA, options) == .snapshot)
     }
 
-    @Test("Rule 4: between the bounds, every place is found that the leader has")
+    @Test("The sync plan is a DIFF from the right offset for every zxid that the leader holds in memory")
     func everyPlace() {
         for offset in 0..<Self.leaderC.count {
             let learner = Self.leaderC[offset].zxid
@@ -83,7 +83,7 @@ struct SyncPlanTests {
         #expect(plan(0x2_0000_0277, 0x4_0000_0005, Self.leaderC, options) == .difference(from: 0))
     }
 
-    @Test("Rule 4: a learner that has more of an epoch is cut where the next transaction is of the same epoch")
+    @Test("A learner at a zxid that the leader lacks gets TRUNC if the next zxid is in the same epoch, else SNAP")
     func cutWithin() {
         // Only a hole in the leader's own log shows such a place; the log itself never has one.
         let plan = SyncPlan.opening(learner: zxid(2, 7), previous: zxid(2, 6), next: zxid(2, 8), offset: 4)
@@ -92,7 +92,7 @@ struct SyncPlanTests {
         #expect(SyncPlan.opening(learner: zxid(2, 7), previous: zxid(2, 6), next: nil, offset: 4) == .snapshot)
     }
 
-    @Test("Rule 5: the logs are asked for only where they may be sent")
+    @Test("The sync plan uses the log files for a learner far behind, unless snapshotSizeFactor is negative")
     func history() {
         var options = options
         #expect(plan(0x2_0000_0010, 0x2_0000_02BC, Self.leaderA, options) == .history(through: zxid(2, 0xC7)))
@@ -100,13 +100,13 @@ struct SyncPlanTests {
         #expect(plan(0x2_0000_0010, 0x2_0000_02BC, Self.leaderA, options) == .snapshot)
     }
 
-    @Test("A learner without a database gets a snapshot")
+    @Test("The sync plan for a learner without a database is a snapshot")
     func blank() {
         #expect(plan(-1, 0x2_0000_02BC, Self.leaderA, options) == .snapshot)
         #expect(plan(.min, 0x2_0000_02BC, Self.leaderA, options) == .snapshot)
     }
 
-    @Test("With nothing in memory, whoever stands at its floor needs nothing")
+    @Test("With no transactions in memory, the sync plan depends on the learner's position relative to the floor")
     func emptyMemory() {
         let log = CommittedLog(after: zxid(2, 9), countLimit: 10, byteLimit: 1000)
         #expect(plan(zxid(2, 9).rawValue, zxid(2, 9).rawValue, log, options) == .difference(from: 0))
@@ -116,7 +116,7 @@ struct SyncPlanTests {
         #expect(plan(zxid(2, 8).rawValue, zxid(3, 0).rawValue, log, options) == .history(through: zxid(2, 9)))
     }
 
-    @Test("Logs are sent up to their share of the snapshot, at the limit and one past")
+    @Test("Log files are sent instead of a snapshot only up to snapshotSizeFactor times the snapshot's size")
     func share() {
         var options = options
         #expect(options.allowsHistorySync(logBytes: 33, snapshotBytes: 100))

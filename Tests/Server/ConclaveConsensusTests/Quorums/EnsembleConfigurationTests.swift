@@ -22,13 +22,13 @@ struct EnsembleConfigurationTests {
         }
     }()
 
-    @Test("Every captured text is printed as it was read")
+    @Test("Every configuration captured from Apache's votes is printed exactly as it was parsed")
     func capturedTexts() throws {
         #expect(Self.capturedTexts.count == 9)
         for text in Self.capturedTexts { #expect(try EnsembleConfiguration(text: text).text == text) }
     }
 
-    @Test("Members, roles, addresses, groups and weights are read")
+    @Test("An ensemble configuration is parsed into members, roles, addresses and version, and printed canonically")
     func fields() throws {
         let configuration = try EnsembleConfiguration(
             text: """
@@ -55,7 +55,7 @@ struct EnsembleConfigurationTests {
     }
 
     @Test(
-        "What is wrong is said with its line",
+        "An invalid ensemble configuration is rejected with the number of the faulty line",
         arguments: [
             ("server.1=a:1:2\nserver.x=a:1:2", 2), ("server.1=a:1", 1), ("server.1=a:1:1", 1), ("server.1=a:0:1", 1),
             ("server.1=a:1:65536", 1), ("server.1=a:1:2:leader", 1), ("server.1=a:1:2|b:1:2:observer", 1),
@@ -76,7 +76,7 @@ struct EnsembleConfigurationTests {
         }
     }
 
-    @Test("An ensemble has at most 1,024 servers, each at most 16 addresses")
+    @Test("An ensemble configuration allows at most 1,024 servers and 16 addresses per server")
     func limits() throws {
         let lines = (1...1_024).map { "server.\($0)=h:1:2" }.joined(separator: "\n")
         #expect(try EnsembleConfiguration(text: lines).voters.count == 1_024)
@@ -88,7 +88,7 @@ struct EnsembleConfigurationTests {
         }
     }
 
-    @Test("More than half of the voters are a majority, observers count for nothing", arguments: 1...7)
+    @Test("A quorum is more than half of the voters, and observers do not count", arguments: 1...7)
     func majorities(size: Int) throws {
         let configuration = try EnsembleConfiguration(
             text: (1...size).map { "server.\($0)=h:1:2\n" }.joined() + "server.99=h:1:2:observer")
@@ -98,7 +98,7 @@ struct EnsembleConfigurationTests {
         }
     }
 
-    @Test("Three groups of three need two of three in two of three")
+    @Test("With three groups of three servers, a quorum needs two servers in each of two groups")
     func groups() throws {
         let configuration = try EnsembleConfiguration(
             text: (1...9).map { "server.\($0)=h:1:2\n" }.joined() + "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9")
@@ -122,7 +122,7 @@ struct EnsembleConfigurationTests {
         #expect(configuration.text.contains("weight.1=1\nweight.2=1\nweight.3=3\n"))
     }
 
-    @Test("A group without weight is not counted")
+    @Test("A group whose total weight is zero does not count towards a quorum")
     func weightlessGroup() throws {
         let configuration = try EnsembleConfiguration(
             text: "server.1=h:1:2\nserver.2=h:1:2\ngroup.1=1\ngroup.2=2\nweight.2=0")

@@ -40,7 +40,7 @@ struct ReconfigurationTests {
 
     // MARK: Incremental
 
-    @Test("Servers leave, come and change; the version is the transaction's zxid")
+    @Test("An incremental reconfiguration removes, adds and changes servers, and takes its zxid as the version")
     func incremental() throws {
         let change = Reconfiguration(
             joining: "server.5=e:1:2:observer;9, server.2=f:3:4;127.0.0.1:9", leaving: "3, 8,,",
@@ -52,7 +52,7 @@ struct ReconfigurationTests {
         #expect(try changed(three, Reconfiguration()).with(version: three.version) == three)
     }
 
-    @Test("A server that leaves and joins in one change is replaced; only the end of the key matters")
+    @Test("A server that both leaves and joins in one reconfiguration is replaced, and its last entry wins")
     func replaced() throws {
         let result = try changed(three, Reconfiguration(joining: "3=d:1:2;9", leaving: "3"))
         #expect(result.member(ServerID(rawValue: 3))?.addresses[0].host == "d")
@@ -61,7 +61,7 @@ struct ReconfigurationTests {
     }
 
     @Test(
-        "A server that joins names three ports, and nothing else is tolerated",
+        "A reconfiguration is refused if a joining server lacks one of its three ports or is malformed",
         arguments: [
             "server.4=d:1:2", "server.4=d:1;9", "server.4=d", "server.4", "server.x=d:1:2;9", "server.4=d:1:2;9=x",
             "server.4=d:1:1;9", "server.4=d:1:70000;9", "server.4=d:1:2:chief;9", "=d:1:2;9", "server.4=",
@@ -70,13 +70,15 @@ struct ReconfigurationTests {
         #expect(try refusal(three, Reconfiguration(joining: text))?.code == .badArguments)
     }
 
-    @Test("Servers that leave are named by their ids", arguments: ["server.3", "x", "1;2", "99999999999999999999"])
+    @Test(
+        "A reconfiguration is refused if a leaving server is not given as a numeric id",
+        arguments: ["server.3", "x", "1;2", "99999999999999999999"])
     func badLeavers(text: String) throws {
         #expect(try refusal(three, Reconfiguration(leaving: text))?.code == .badArguments)
     }
 
     @Test(
-        "Two servers cannot have one address",
+        "A reconfiguration is refused if a joining server uses the address of another remaining server",
         arguments: ["a:1:5;6", "a:5:1;6", "a:2:5;6", "x:5:6;a:2", "x:5:6;a:1"])
     func addresses(specification: String) throws {
         let refused = try refusal(three, Reconfiguration(joining: "server.4=\(specification)"))
@@ -86,7 +88,7 @@ struct ReconfigurationTests {
         #expect(try refusal(three, Reconfiguration(joining: "server.1=\(specification)")) == nil)
     }
 
-    @Test("Addresses that every machine has do not count")
+    @Test("A reconfiguration lets several servers share a loopback or wildcard address")
     func localAddresses() throws {
         for host in ["127.0.0.1", "localhost", "[::1]", "0.0.0.0", "[::]"] {
             let joining = "server.4=\(host):1:2;9,server.5=\(host):1:2;9"
@@ -94,7 +96,7 @@ struct ReconfigurationTests {
         }
     }
 
-    @Test("Hierarchical quorums change only as a whole")
+    @Test("A hierarchical configuration refuses incremental changes but can be replaced as a whole")
     func hierarchies() throws {
         for change in [Reconfiguration(leaving: "3"), Reconfiguration(joining: "server.4=d:1:2;9"), Reconfiguration()] {
             #expect(try refusal(hierarchical, change)?.code == .badArguments)
@@ -108,7 +110,7 @@ struct ReconfigurationTests {
 
     // MARK: All at once
 
-    @Test("New members replace all others; commas and newlines separate them, blanks do not matter")
+    @Test("A full member list replaces all servers, is split at commas and newlines, and may contain spaces")
     func full() throws {
         let members = " server.7 = g:1:2 ,server.8=h:1:2:observer\n\nserver.9=i:1:2;9,version=5"
         let result = try changed(three, Reconfiguration(joining: "nonsense", leaving: "x", newMembers: members))
@@ -118,7 +120,7 @@ struct ReconfigurationTests {
     }
 
     @Test(
-        "Members that make no configuration are refused",
+        "A reconfiguration is refused if its full member list is not a valid configuration",
         arguments: [
             "", ",", "server.1=a", "server.1=a:1:2,tickTime=2", "server.1=a:1:2,server.2=b:1:2,group.1=1",
             "server.1=a:1:2,server.2=b:1:2,group.1=1:2,group.2=2", "server.1=a:1:2,server.1=b:1:2", "server.1:a",
@@ -131,7 +133,7 @@ struct ReconfigurationTests {
 
     // MARK: Rules for all
 
-    @Test("Enough voters must be left: two, or one if no server may stand alone")
+    @Test("A reconfiguration must leave two voters, or one if standaloneEnabled is off")
     func voters() throws {
         #expect(try refusal(three, Reconfiguration(leaving: "3")) == nil)
         #expect(try refusal(three, Reconfiguration(leaving: "2,3"))?.code == .badArguments)
@@ -142,14 +144,14 @@ struct ReconfigurationTests {
         #expect(try refusal(three, observers)?.code == .badArguments)
     }
 
-    @Test("A change meant for another version is refused, before anything else about it")
+    @Test("A reconfiguration for another version fails with badVersion before its members are validated")
     func version() throws {
         let change = Reconfiguration(newMembers: "nonsense", expectedVersion: 5)
         #expect(try refusal(three, change)?.code == .badVersion)
         #expect(try refusal(three, change)?.message == "the version is 200000000, the change is meant for 5")
     }
 
-    @Test("One change at a time")
+    @Test("A reconfiguration is refused while another one is in progress")
     func underWay() throws {
         let change = Reconfiguration(leaving: "3", expectedVersion: 5)
         let old = try three
@@ -162,7 +164,7 @@ struct ReconfigurationTests {
         }
     }
 
-    @Test("A quorum of the new voters must have caught up")
+    @Test("A reconfiguration is refused unless a quorum of the new voters has caught up")
     func quorum() throws {
         let result = try changed(three, Reconfiguration(joining: "server.4=d:1:2;9,server.5=e:1:2;9"))
         let asked = { (ids: [Int64]) throws(Reconfiguration.Refusal) in
@@ -177,7 +179,7 @@ struct ReconfigurationTests {
         }
     }
 
-    @Test("Long and hostile texts are refused, quickly")
+    @Test("A reconfiguration with an oversized text or too many servers is refused quickly")
     func hostile() throws {
         let long = String(repeating: "9,", count: 300_000)
         #expect(try refusal(three, Reconfiguration(leaving: long))?.code == .badArguments)
@@ -189,7 +191,7 @@ struct ReconfigurationTests {
 
     // MARK: Consequences
 
-    @Test("The leader stays as long as it votes and is reached where it was")
+    @Test("A reconfiguration keeps the leader only if it remains a voter with the same quorum address")
     func leaderStays() throws {
         let old = try three
         for (id, stays) in [(1, true), (2, false), (3, false), (4, false)] as [(Int64, Bool)] {
@@ -201,7 +203,7 @@ struct ReconfigurationTests {
         #expect(!observer.keepsLeader(ServerID(rawValue: 1), after: old))
     }
 
-    @Test("A leader that goes is followed by a voter that has acknowledged the most")
+    @Test("The successor of a removed leader is the new voter that has acknowledged the most proposals")
     func designated() throws {
         let old = try three
         let ids = { (numbers: [Int64]) in numbers.map(ServerID.init(rawValue:)) }

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// The files of a member of an ensemble.
-@Suite(.aside) struct MemberTests {
+@Suite(.aside) struct MemberRecoveryTests {
     private static let zxids = [1, 2, 4].flatMap { epoch in (1...3).map { Zxid(epoch: epoch, counter: $0) } }
     private static let epochs = StoredEpochs(accepted: 5, current: 4)
 

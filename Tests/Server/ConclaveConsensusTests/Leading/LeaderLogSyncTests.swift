@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// Learners whose missing transactions begin in the logs on disk: QuorumProtocol.md, section 7.2, rule 5.
-struct LeaderHistoryTests {
+struct LeaderLogSyncTests {
     /// Epoch 2 up to 2:9, of which 2:5 and later are in memory; leads epoch 3 with server 2, which misses nothing.
     private func leader(
         observers: [Int64] = [4, 5, 6], change: (inout EnsembleOptions) -> Void = { _ in }

@@ -5,7 +5,7 @@ import ConclaveWire
 import Testing
 
 /// Apache's server 3.8 that catches up under load can log a range of transactions twice.
-struct RepeatedTests {
+struct DuplicateLogEntryTests {
     private static func disk(_ log: [Int64], _ change: (Int, inout Transaction) -> Void = { _, _ in }) throws
         -> SimulatedDisk
     {

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 @Suite("Reading the log files for learners that are behind", .aside)
-struct HistoryTests {
+struct LogRangeReadingTests {
     private func zxid(_ value: Int64) -> Zxid { Zxid(rawValue: value) }
 
     @Test("A log range is read from the given zxid through the end zxid, and is nil if the logs start later")

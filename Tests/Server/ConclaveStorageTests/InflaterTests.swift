@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// Decompressing gzip data. Every sample is a text that starts with the same lines.
-@Suite(.aside) struct UnpackTests {
+@Suite(.aside) struct InflaterTests {
     enum Sample: String, CaseIterable {
         /// Made by zlib with codes of its own choice fixed, 3000 bytes.
         case fixed = """

@@ -3,7 +3,7 @@ import ConclaveTree
 import Testing
 
 /// The tree against the model, over random histories.
-@Suite struct ModelTests {
+@Suite struct TreeModelTests {
     @Test(
         "The tree matches a simple model after random valid and invalid transactions",
         arguments: 0..<12 as Range<UInt64>)

@@ -6,7 +6,7 @@ import Testing
 
 /// Apache's followers before 3.8.5 and 3.9.2 store the epoch before they log the transactions of a DIFF.
 @Suite("Synchronising a learner that may store its epoch before its history")
-struct ForeignLearnerTests {
+struct ApacheLearnerSyncTests {
     /// A leader of epoch 2 whose log ends with the five transactions of epoch 1.
     private func leader(savesAtOnce: Bool = true) throws -> LeaderHarness {
         var history = CommittedLog(after: .zero, options: EnsembleOptions(myID: server(1)))

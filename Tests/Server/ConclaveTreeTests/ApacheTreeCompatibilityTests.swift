@@ -3,7 +3,7 @@ import ConclaveTree
 import Testing
 
 /// The tree against files that the reference has written.
-@Suite struct VectorTests {
+@Suite struct ApacheTreeCompatibilityTests {
     private var options: TreeOptions {
         var options = TreeOptions()
         options.extendedTypes = true

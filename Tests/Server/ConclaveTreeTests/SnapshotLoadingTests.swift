@@ -3,7 +3,7 @@ import ConclaveTree
 import Testing
 
 /// Loading a tree from a snapshot that is inconsistent, fuzzy or unusual.
-@Suite struct LoadingTests {
+@Suite struct SnapshotLoadingTests {
     private func stat(_ zxid: Int64 = 1, owner: Int64 = 0) -> StoredStat {
         let zxid = Zxid(rawValue: zxid)
         return StoredStat(

@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 /// The first disk error stops the store, and no acknowledged transaction is lost.
-@Suite(.aside) struct FaultTests {
+@Suite(.aside) struct DiskErrorTests {
     /// Appends, a snapshot, a purge, until something fails.
     private func work(_ store: inout Store<SimulatedDisk>, promised: inout Zxid) throws(StorageError) {
         for start in [Int64(1), 6, 11] {

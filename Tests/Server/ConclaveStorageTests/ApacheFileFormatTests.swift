@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// Files written by Apache ZooKeeper 3.8.0.
-@Suite(.aside) struct VectorTests {
+@Suite(.aside) struct ApacheFileFormatTests {
     @Test("A snapshot and a log written by Apache's server are recovered")
     func directory() throws {
         var disk = SimulatedDisk()

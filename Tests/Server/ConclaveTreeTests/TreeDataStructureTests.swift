@@ -4,7 +4,7 @@ import Testing
 @testable import ConclaveTree
 
 /// The data structures that store the tree: the block store, the path table and the chunked array.
-@Suite struct MemoryTests {
+@Suite struct TreeDataStructureTests {
     @Test("The block store maps each size to the smallest size class that fits it")
     func sizes() {
         var previous = 0

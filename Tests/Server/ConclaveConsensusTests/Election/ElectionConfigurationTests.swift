@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// What an electing server learns from the configuration that votes carry, and how changes reach an election.
-struct AdoptionTests {
+struct ElectionConfigurationTests {
     private static let three = "server.1=h1:1:2\nserver.2=h2:1:2\nserver.3=h3:1:2\n"
     private var now = Instant(milliseconds: 1_000)
 

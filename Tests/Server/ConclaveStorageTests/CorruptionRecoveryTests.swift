@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 /// Corruption of synced data is never mistaken for the end of the history.
-@Suite(.aside) struct DamageTests {
+@Suite(.aside) struct CorruptionRecoveryTests {
     /// A log of three transactions, the middle one with a whole sector of zeros, without padding.
     static func smallLog() throws -> (disk: SimulatedDisk, bytes: [UInt8]) {
         var (store, _, _) = try History.recover(SimulatedDisk())

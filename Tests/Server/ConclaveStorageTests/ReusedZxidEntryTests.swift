@@ -5,7 +5,7 @@ import ConclaveWire
 import Testing
 
 /// Apache's server 3.9 logs a write that it could not decode under the number that it gave out last.
-struct UnnumberedTests {
+struct ReusedZxidEntryTests {
     private static func refusal(_ zxid: Int64) -> Transaction {
         let header = TransactionHeader(
             session: SessionID(rawValue: 0x7777), cxid: 2, zxid: Zxid(rawValue: zxid), timeMilliseconds: 1)

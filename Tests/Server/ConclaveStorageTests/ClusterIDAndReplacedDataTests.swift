@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// The id of a history, and what is kept of a history that is replaced.
-@Suite(.aside) struct HistoryRecordTests {
+@Suite(.aside) struct ClusterIDAndReplacedDataTests {
     private static let replaced = History.versionFolder + "/" + FileName.replaced + "/"
 
     @discardableResult

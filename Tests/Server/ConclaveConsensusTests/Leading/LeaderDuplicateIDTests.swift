@@ -6,7 +6,7 @@ import Testing
 
 /// A second connection that claims a follower's id must not make the leader distrust that follower's acknowledgements
 /// permanently, or writes would stall until the next proposal. `Tests/Interop/run peers-fire` sends such connections.
-struct LeaderStrangerTests {
+struct LeaderDuplicateIDTests {
     @Test("An old-protocol FOLLOWERINFO with a connected follower's id is refused and does not block commits")
     func blindPacket() throws {
         var leader = try LeaderHarness()

@@ -60,7 +60,7 @@ struct MemberRosterTests {
         #expect(newcomers.map(\.id.rawValue) == [254, 256, 260])
     }
 
-    @Test("The roster drops its pending member list when that list is committed or abandoned", arguments: [true, false])
+    @Test("The roster drops its pending member list when the list is committed or abandoned", arguments: [true, false])
     func pending(isCommitted: Bool) throws {
         let (old, new) = (try E.list("abc"), try E.list("abcd", version: 9))
         var roster = MemberRoster(old, pending: new, server: E.member(1, "a"))

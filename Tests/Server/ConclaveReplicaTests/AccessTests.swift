@@ -6,7 +6,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-@Suite("Logins, demands and the audit trail")
+@Suite("Authentication, open ACLs and the audit log")
 struct AccessTests {
     private func harness(_ change: (inout AccessOptions) -> Void) -> MachineHarness {
         var options = ServerOptions()
@@ -30,7 +30,7 @@ struct AccessTests {
     }
 
     @Test(
-        "Without the demanded identity every request gets 16 bytes and the end",
+        "With authentication enforced, any request before the login gets an error and the connection is closed",
         arguments: [ClientRequest.ping, .create("/a"), .whoAmI, .closeSession])
     func strangers(request: ClientRequest) throws {
         var server = harness { $0.requiredSchemes = [.sasl, .x509] }
@@ -42,7 +42,7 @@ struct AccessTests {
     }
 
     @Test(
-        "An identity belongs to its connection, not to the session, and no packet claims a certificate",
+        "A certificate identity is not inherited by a resumed session, and an auth request cannot claim it",
         arguments: [[Scheme.x509], [.x509, .sasl]])
     func takeover(required: [Scheme]) throws {
         var server = harness { $0.requiredSchemes = required }
@@ -63,7 +63,7 @@ struct AccessTests {
         }
     }
 
-    @Test("A super user may do everything, and the user super what any user of SASL may")
+    @Test("A configured super user passes every ACL, and the SASL user named super passes only SASL ACLs")
     func superUsers() throws {
         var server = harness { $0.superUsers = ["root"] }
         let maker = try server.connect().id
@@ -80,7 +80,8 @@ struct AccessTests {
     }
 
     @Test(
-        "The response of another connection fails, and there is no second attempt", arguments: [false, true],
+        "A SASL response replayed from another connection does not log in, and no second attempt is accepted",
+        arguments: [false, true],
         [false, true])
     func replay(isRequired: Bool, keeps: Bool) throws {
         var server = harness { ($0.requiredSchemes, $0.keepsFailedClients) = (isRequired ? [.sasl] : [], keeps) }
@@ -94,7 +95,7 @@ struct AccessTests {
         #expect(try server.perform(.whoAmI, on: id).body == .identities([Identity(scheme: "ip", id: "127.0.0.1")]))
     }
 
-    @Test("A password from another machine without TLS is told of once")
+    @Test("A digest password sent from another machine without TLS is reported only once")
     func passwords() throws {
         var server = harness { _ in }
         for address in ["127.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.3"] {
@@ -105,7 +106,9 @@ struct AccessTests {
         #expect(server.notes.map { $0.message.prefix(8) } == ["10.0.0.2"])
     }
 
-    @Test("Open lists are warned of or refused, however they come", arguments: [AccessOptions.OpenNodes.warn, .refuse])
+    @Test(
+        "An ACL that lets anyone write causes a warning or is refused, in a create, a multi and a setACL",
+        arguments: [AccessOptions.OpenNodes.warn, .refuse])
     func openNodes(rule: AccessOptions.OpenNodes) throws {
         var server = harness { $0.openNodes = rule }
         let id = try server.connect().id
@@ -120,7 +123,7 @@ struct AccessTests {
         #expect(server.notes.map(\.kind) == [.nodeOpen])
     }
 
-    @Test("Each change has its line, without hashes and forged fields, also if its client has gone")
+    @Test("Every write gets an audit line, with hashes hidden and user names escaped, even if its client has left")
     func audit() throws {
         var server = harness { $0.audits = true }
         let (id, session) = try server.connect()
@@ -153,7 +156,9 @@ struct AccessTests {
         #expect(server.takeAuditEntries().map { $0.line(serverUser: "").hasSuffix("result=invoked") } == [true])
     }
 
-    @Test("A connection has one token of Kerberos judged at a time", arguments: [false, true])
+    @Test(
+        "A connection logs in with one Kerberos token, and is closed if it sends more while that is verified",
+        arguments: [false, true])
     func kerberos(isImpatient: Bool) throws {
         var server = harness { ($0.acceptsKerberos, $0.requiredSchemes) = (true, [.sasl]) }
         let id = try server.connect().id

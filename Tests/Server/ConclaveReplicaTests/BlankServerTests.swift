@@ -2,9 +2,9 @@ import ConclaveCore
 import ConclaveReplica
 import Testing
 
-/// Servers without a database, which `db.autocreate=false` keeps from beginning with an empty one.
+/// Servers without a database, which `db.autocreate=false` prevents from creating an empty one.
 struct BlankServerTests {
-    @Test("They help nobody to lead, and ask a leader for its data")
+    @Test("Servers without a database help elect no leader, but follow a leader that the others have elected")
     func votes() throws {
         var ring = try ReplicaRing(3, apart: false, blank: [2, 3])
         ring.advance(milliseconds: 60_000)

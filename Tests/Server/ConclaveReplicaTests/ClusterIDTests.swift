@@ -33,7 +33,7 @@ struct ClusterIDTests {
         ring.advance(milliseconds: 5_000)
     }
 
-    @Test("An ensemble has one id from its first leader on, observers included, and keeps it")
+    @Test("All members, observers included, share one cluster id, which survives restarts and a lost disk")
     func oneID() throws {
         var (ring, _, _) = try ReplicaRing.beating(observers: 1)
         let id = try #require(ring.nodes[0].clusterID)
@@ -44,7 +44,7 @@ struct ClusterIDTests {
         #expect(ids(ring) == [id])
     }
 
-    @Test("Whenever the first leader's disk stops for good, there is one id in the end")
+    @Test("The members agree on one cluster id, at whichever disk write the first leader crashes")
     func firstLeaderLost() throws {
         for steps in 0..<8 {
             var ring = try ReplicaRing(3, apart: true)
@@ -63,7 +63,7 @@ struct ClusterIDTests {
         }
     }
 
-    @Test("Files without an id get one, and one that has lost its id is told it again")
+    @Test("An ensemble without a cluster id gets one, and members with a corrupt id file learn the id again")
     func withoutID() throws {
         var ring = try ReplicaRing.written()
         try ring.restart { _, disk in disk.lose(Self.record) }
@@ -74,7 +74,7 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...4) && ids(ring) == [id])
     }
 
-    @Test("A member of another history with a later epoch neither deposes nor wins, and names the ways out")
+    @Test("A member with another cluster id and a higher epoch never leads or serves, and logs how to fix that")
     func restoredMember() throws {
         var ring = try ReplicaRing.written()
         let old = ring.disk(1)
@@ -99,7 +99,7 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...6))
     }
 
-    @Test("The survivor of two lost disks keeps its files when the others have begun anew")
+    @Test("The survivor of two lost disks keeps its log and does not join the new history of the other two")
     func survivor() throws {
         var ring = try ReplicaRing.written()
         for id in ring.ids { ring.cut(id) }
@@ -112,7 +112,9 @@ struct ClusterIDTests {
         #expect(ring.serving == [1, 2] && keeps(ring.disk(3), 4, in: "log."))
     }
 
-    @Test("What a majority with old disks lacks is set aside, also after a restart", arguments: [false, true])
+    @Test(
+        "A follower sets aside the writes that a majority restored from old disks lacks, and then follows",
+        arguments: [false, true])
     func oldDisks(knowsCommitted: Bool) throws {
         var ring = try ReplicaRing.written()
         let old = [ring.disk(1), ring.disk(2)]
@@ -127,7 +129,7 @@ struct ClusterIDTests {
     }
 
     @Test(
-        "A survivor that gets a snapshot keeps its files, also if the old disks have counted its epoch again",
+        "A follower keeps its files when a majority on old disks sends it a snapshot, even in a reused epoch",
         arguments: [false, true])
     func oldDisksAndSnapshot(hasNewEpoch: Bool) throws {
         var ring = try ReplicaRing(3, apart: false, ensemble: { ($0.commitLogCount, $0.snapshotSizeFactor) = (2, -1) })
@@ -144,7 +146,7 @@ struct ClusterIDTests {
         #expect(ring.hasSaid(3, hasNewEpoch ? "diverged from its leader in epoch 2" : "which its leader lacks"))
     }
 
-    @Test("A follower that is only far behind sets nothing aside")
+    @Test("A follower that is merely far behind gets a snapshot and sets no files aside")
     func farBehind() throws {
         var ring = try ReplicaRing(3, apart: false, ensemble: { ($0.commitLogCount, $0.snapshotSizeFactor) = (2, -1) })
         ring.advance(milliseconds: 1_000)
@@ -162,7 +164,7 @@ struct ClusterIDTests {
     }
 
     @Test(
-        "A member whose tree differs takes the leader's before it serves",
+        "A member whose tree differs from the leader's sets its files aside and serves the leader's tree",
         arguments: [11...14, 11...12, 11...19])
     func otherTree(_ names: ClosedRange<Int>) throws {
         var twin = try ReplicaRing(3, apart: false)
@@ -178,7 +180,7 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...4) && !ring.shows(11, at: 1) && keeps(ring.disk(1), 11, in: "conclave.replaced/1/"))
     }
 
-    @Test("A follower whose tree goes wrong in memory stops serving, and heals")
+    @Test("A follower whose in-memory tree has a digest mismatch stops serving and fetches the leader's tree")
     func wrongDigest() throws {
         var ring = try ReplicaRing.written()
         ring.spoilTree(of: 1)
@@ -190,7 +192,7 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...5) && ring.nodes[0].tree.digest == ring.nodes[2].tree.digest)
     }
 
-    @Test("A tree that has come from the leader is not set aside again and again")
+    @Test("Repeated digest mismatches make a follower set its files aside only the first time")
     func wrongDigestTwice() throws {
         var ring = try ReplicaRing.written()
         for name in 5...7 {
@@ -202,7 +204,7 @@ struct ClusterIDTests {
         #expect(!ring.disk(1).paths.contains { $0.contains("conclave.replaced/2/") })
     }
 
-    @Test("A member's files that were copied over those of a standalone server do not take its id")
+    @Test("A member replaces a cluster id that a standalone server left in its folder with the ensemble's id")
     func staleRecord() throws {
         var ring = try ReplicaRing.written()
         let id = try #require(ring.nodes[0].clusterID)
@@ -215,7 +217,9 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...4) && ids(ring) == [id])
     }
 
-    @Test("One server's files on all, or two volumes swapped, need no person", arguments: [[1, 1, 1], [2, 1, 3]])
+    @Test(
+        "An ensemble recovers unaided when one member's files are copied to all, or two volumes are swapped",
+        arguments: [[1, 1, 1], [2, 1, 3]])
     func borrowed(_ sources: [Int]) throws {
         var ring = try ReplicaRing.written()
         let disks = ring.ids.map { ring.disk($0).afterCleanEnd() }
@@ -229,7 +233,7 @@ struct ClusterIDTests {
         #expect(ring.serving == [2, 3])
     }
 
-    @Test("A copy of a server that is behind does not outvote the one that is ahead")
+    @Test("A copy of a lagging member's disk does not outvote the member with newer writes")
     func borrowedAndBehind() throws {
         var ring = try ReplicaRing.written()
         ring.cut(2)
@@ -240,7 +244,9 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...6))
     }
 
-    @Test("New servers that start in order serve at once, whatever initLimit is", arguments: [3, 4, 5, 7])
+    @Test(
+        "New servers that start one by one serve as soon as they form a majority, even with a long initLimit",
+        arguments: [3, 4, 5, 7])
     func inOrder(count: Int) throws {
         var ring = try ReplicaRing(count, apart: true, ensemble: { $0.initLimit = 300 })
         for (index, id) in ring.ids.enumerated() {
@@ -251,7 +257,7 @@ struct ClusterIDTests {
         }
     }
 
-    @Test("Empty servers wait for a voter that is there and slow to answer")
+    @Test("Empty servers begin no new history while a voter with data is reachable but slow to answer")
     func slowSurvivor() throws {
         var ring = try ReplicaRing.written()
         ring.silence(3, hears: true)
@@ -264,7 +270,7 @@ struct ClusterIDTests {
         #expect(ring.serving.isEmpty && ring.nodes[0].currentEpoch == 0 && ring.nodes[1].currentEpoch == 0)
     }
 
-    @Test("Servers that accept a loss wait for a leader that has not yet missed its followers")
+    @Test("Emptied servers with accept-loss lose no data while their leader has not yet noticed their absence")
     func acceptedLossBesideLeader() throws {
         var ring = try ReplicaRing.written()
         try #require(ring.role(3) == .leader)
@@ -280,7 +286,7 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...4))
     }
 
-    @Test("The only voter grows to three by lists; a disk that is lost afterwards has no vote")
+    @Test("One voter grows to three by a new server list, and a member that then loses its disk cannot vote")
     func oneToThree() throws {
         var ring = try ReplicaRing(3, apart: true)
         try ring.crash(1, voters: [1])
@@ -297,7 +303,7 @@ struct ClusterIDTests {
         #expect(ring.serving.isEmpty)
     }
 
-    @Test("An observer that is removed can be added as a voter")
+    @Test("A reconfiguration can remove an observer and then add it as a voter")
     func observerToVoter() throws {
         var ring = try ReplicaRing(
             4, apart: false, observers: 1, configure: { ($0.reconfigEnabled, $0.skipACL) = (true, true) },

@@ -9,7 +9,7 @@ import Testing
 ///
 /// Source: Alagappan et al., Protocol-Aware Recovery (FAST 2018).
 @Suite(.aside) struct DamageMatrixTests {
-    @Test("Servers heal if each entry is whole somewhere, and serve nobody otherwise")
+    @Test("Three servers with corrupt logs heal if every entry is intact on one of them, and otherwise do not serve")
     func matrix() throws {
         let step = ProcessInfo.processInfo.environment["CONCLAVE_DAMAGE_MATRIX"] == "all" ? 1 : 29
         let whole = try ReplicaRing.written()

@@ -33,20 +33,20 @@ import Testing
         disk.paths.reduce(0) { $0 + (disk.contents(of: $1)?.count ?? 0) }
     }
 
-    @Test("The files stay within a multiple of the tree, however much is written")
+    @Test("Disk use stays within a multiple of the tree's size while one node is overwritten repeatedly")
     func proportion() throws {
         var ring = try ring(shortLogBytes: 10_000)
         try overwrite(times: 50, &ring)
         #expect(usedBytes(ring.disk(1)) < 16 * 20_000)
     }
 
-    @Test("A small volume gets snapshots early enough for a purge to make room")
+    @Test("On a small volume, snapshots and purges come early enough for every write to succeed")
     func smallVolume() throws {
         var ring = try ring(capacity: 2_000_000)
         try overwrite(times: 150, &ring)
     }
 
-    @Test("If the operator keeps all files, none is removed, and a warning names the key before the disk is full")
+    @Test("With purging off, no file is removed, and a warning names the purge key before the disk is full")
     func warning() throws {
         var ring = try ring(purges: false, capacity: 2_000_000)
         try overwrite(times: 90, &ring)

@@ -39,7 +39,7 @@ struct EndOfInputTests {
     }
 
     @Test(
-        "A connection without a whole request closes at the end of its input, and counts as lost",
+        "A connection without a complete request is closed at the end of its input, and is counted as lost",
         arguments: [false, true], [[UInt8](), [0, 0], [0, 0, 0, 9, 1]])
     mutating func incomplete(hasSession: Bool, rest: [UInt8]) throws {
         let id = try hasSession ? server.connect().id : server.open()
@@ -50,7 +50,7 @@ struct EndOfInputTests {
         #expect(server.machine.connections.statistics.lostConnections == 1)
     }
 
-    @Test("A four-letter word is taken once and gets its answer, whatever happens until the answer is ready")
+    @Test("A connection runs only its first four-letter word, and stays open for the answer after its input ends")
     mutating func word() throws {
         let (client, probe) = (try server.connect().id, server.open())
         server.deliver(Array("ruok".utf8), on: probe)

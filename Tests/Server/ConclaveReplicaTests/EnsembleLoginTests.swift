@@ -68,7 +68,7 @@ struct EnsembleLoginTests {
     }
 
     @Test(
-        "While clients without a login ask all servers for a session, its owner works and moves, and it expires within three timeouts",
+        "Resume attempts without a login neither disturb a session's owner nor keep the session alive for ever",
         .aside, arguments: UInt64(0)..<16)
     func seeded(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
@@ -130,7 +130,7 @@ struct EnsembleLoginTests {
     }
 
     @Test(
-        "The last login reply is sent at once, and the requests behind it wait until a leader has moved the session",
+        "A resuming client gets its login reply at once, but later requests wait until the leader moves the session",
         arguments: [ServingRole.leader, .follower, .observer])
     func heldReply(role: ServingRole) throws {
         var scene = try Scene()

@@ -16,7 +16,7 @@ struct EventZxidTests {
         return zxids
     }
 
-    @Test("An event bears the zxid of its change, for every part of a transaction the same")
+    @Test("A watch event carries the zxid of its change, and all events of one multi carry the same zxid")
     func alone() throws {
         var server = MachineHarness()
         let watcher = try server.connect().id
@@ -32,7 +32,7 @@ struct EventZxidTests {
         }
     }
 
-    @Test("So it does at a follower")
+    @Test("A watch event from a follower carries the zxid of its change")
     func follower() throws {
         var pair = LeaderAndLearner()
         let watcher = try pair.connect().id
@@ -42,7 +42,7 @@ struct EventZxidTests {
         #expect(try Self.zxids(watcher, &pair.learner) == [change])
     }
 
-    @Test("A change that a client has missed is told without its zxid, as Apache's server does")
+    @Test("An event for a change that the client missed before setWatches carries no zxid, as on Apache's server")
     func missed() throws {
         var server = MachineHarness()
         let client = try server.connect().id

@@ -41,7 +41,7 @@ struct FailedCandidateTests {
         #expect(followers.contains(try #require(ring.leader)))
     }
 
-    @Test("A candidate whose disk stands still at its first epoch stands aside")
+    @Test("An elected server whose disk stalls on its first epoch gives way to another leader, and later follows")
     func disk() throws {
         var ring = try apart()
         ring.stopDisk(3)
@@ -53,7 +53,7 @@ struct FailedCandidateTests {
         #expect(ring.leader == 2 && ring.serving == ring.ids)
     }
 
-    @Test("Where every write to a disk takes a second, a leader is found nevertheless")
+    @Test("An ensemble elects a leader even if every disk write takes a second")
     func allDisksSlow() throws {
         var ring = try apart()
         for id in ring.ids { ring.stopDisk(id) }
@@ -65,7 +65,9 @@ struct FailedCandidateTests {
         #expect(ring.leader != nil)
     }
 
-    @Test("A candidate whose quorum port is closed stands aside and follows", arguments: [true, false])
+    @Test(
+        "An elected server whose quorum port is unreachable gives way to another leader and follows it",
+        arguments: [true, false])
     func closedPort(dropsPackets: Bool) throws {
         var ring = try apart()
         let isClosed = { (_: ServerID, to: ServerID, port: PeerPort) in to == 3 && port == .quorum }
@@ -77,7 +79,7 @@ struct FailedCandidateTests {
                 && ring.hasSaid(3, "no quorum has connected to the quorum port"))
     }
 
-    @Test("A follower that cannot reach a healthy leader's port says why, and tries ever more seldom")
+    @Test("A follower that cannot reach a healthy leader's quorum port logs the reason and retries with backoff")
     func followerLockedOut() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         ring.isRefused = { from, _, port in from == followers[0] && port == .quorum }
@@ -90,7 +92,7 @@ struct FailedCandidateTests {
         #expect(ring.notes[followers[0], default: []].contains { $0.contains("nothing was heard") })
     }
 
-    @Test("Of five servers that reach only one of them, that one leads")
+    @Test("In a star of five servers, the only server that reaches all the others becomes the leader")
     func star() throws {
         var ring = try apart(5)
         ring.isRefused = { from, to, _ in from != 1 && to != 1 }
@@ -99,7 +101,7 @@ struct FailedCandidateTests {
         #expect(ring.leader == 1 && ring.serving == ring.ids)
     }
 
-    @Test("So it does when they have a history, and after its restart in an early round")
+    @Test("The only server that reaches a quorum becomes the leader, even after a restart resets its election round")
     func starWithHistory() throws {
         var (ring, _, _) = try ReplicaRing.beating(5)
         ring.isRefused = { from, to, _ in from != 1 && to != 1 }
@@ -112,7 +114,7 @@ struct FailedCandidateTests {
         #expect(ring.leader == 1 && ring.serving == [1, 2, 3])
     }
 
-    @Test("A server that has withdrawn for lack of a quorum is a candidate again when there is one")
+    @Test("A server that withdrew its candidacy for lack of a quorum helps to form one when enough servers are back")
     func comesBack() throws {
         var ring = try apart(5)
         ring.isRefused = { from, to, _ in min(from, to) < 4 }

@@ -5,13 +5,13 @@ import Testing
 
 @testable import ConclaveReplica
 
-/// Writes that do not fit into the window, which has room for one here.
+/// Writes that do not fit into the send window, which has room for one write in these tests.
 struct FlowControlTests {
     private func ring() throws -> (ring: ReplicaRing, leader: ServerID, followers: [ServerID]) {
         try ReplicaRing.beating { $0.sendWindowBytes = 1_500 }
     }
 
-    @Test("A ping passes the writes that wait at a follower, and all of them are made in order")
+    @Test("A ping overtakes writes that a follower's send window holds back, and the writes complete in order")
     func pingPasses() throws {
         var (ring, leader, followers) = try ring()
         let (writer, _) = try ring.greet(followers[0], .new())
@@ -25,7 +25,7 @@ struct FlowControlTests {
         #expect(try (1...10).map { _ in try ring.reply(writer)?.xid } == Array(1...10))
     }
 
-    @Test("A change of the ensemble that waits to be proposed is still known when a learner leaves")
+    @Test("A reconfiguration that waits for the send window still blocks a second one after a learner has left")
     func changeWaits() throws {
         var ring = try ReplicaRing(
             5, apart: false, configure: { ($0.reconfigEnabled, $0.skipACL) = (true, true) },
@@ -44,7 +44,7 @@ struct FlowControlTests {
         #expect(try (1...5).map { _ in try ring.reply(client)?.error }.suffix(2) == [.ok, .reconfigurationInProgress])
     }
 
-    @Test("A client that comes back is taken only after its writes that still wait")
+    @Test("A session resumes on a follower only after its writes that wait for the send window are applied")
     func joinWaits() throws {
         var (ring, _, followers) = try ring()
         let (writer, answer) = try ring.greet(followers[0], .new())

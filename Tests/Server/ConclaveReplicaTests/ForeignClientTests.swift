@@ -21,7 +21,7 @@ struct ForeignClientTests {
     }
 
     @Test(
-        "A connect response that has waited for stalled disks restarts the timeout, or says that the session has ended",
+        "A connect response delayed by stalled disks restarts the session's timeout, or reports its expiry",
         arguments: [3_000, 5_000] as [Int64])
     func delayedResponse(stallMilliseconds: Int64) throws {
         var ring = try ReplicaRing(apart: false, tick: 500, ensemble: { $0.syncLimit = 20 })
@@ -57,7 +57,7 @@ struct ForeignClientTests {
     }
 
     @Test(
-        "A multi that only Conclave refuses gets a list with a failure, which the C client reads instead of the header",
+        "A multi that only Conclave refuses has the error in its result list too, where the C client reads it",
         arguments: [ZooKeeperError.Code.badArguments, .invalidACL])
     func refusedMulti(code: ZooKeeperError.Code) throws {
         var options = ServerOptions()

@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 struct HealingAlertTests {
-    @Test("The offer to give data up waits anew after a leader was reached")
+    @Test("Postponing a healing server's alert about giving up data restarts the alert's full delay")
     func postponed() {
         let options = EnsembleOptions(myID: ServerID(rawValue: 1))
         var healing = Healing()

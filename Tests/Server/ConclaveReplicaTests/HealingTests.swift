@@ -25,7 +25,9 @@ struct HealingTests {
         }
     }
 
-    @Test("It makes no quorum with a server that is behind, and heals when the third is back", arguments: Loss.allCases)
+    @Test(
+        "A member with damaged data forms no quorum with a lagging member, and heals when the leader is back",
+        arguments: Loss.allCases)
     func forgetsNothing(_ loss: Loss) throws {
         var ring = try ReplicaRing.written()
         let leader = try #require(ring.leader)
@@ -52,7 +54,7 @@ struct HealingTests {
         #expect(ring.serving == others)
     }
 
-    @Test("Damaged files are kept as they were")
+    @Test("A member that heals a corrupt log keeps the damaged file unchanged in conclave.damaged")
     func setsAside() throws {
         var ring = try ReplicaRing.written()
         var damaged: [UInt8]?
@@ -66,7 +68,7 @@ struct HealingTests {
         #expect(ring.hasSaid(1, "log.100000001 at byte") && !ring.hasSaid(1, "Restore"))
     }
 
-    @Test("Two empty disks begin no new ensemble beside the third, until a person says so")
+    @Test("Two members with empty disks form no quorum with the intact third until the operator accepts a loss")
     func twoEmpty() throws {
         var ring = try ReplicaRing.written()
         try ring.restart { id, disk in if id != 1 { disk = SimulatedDisk() } }
@@ -78,7 +80,7 @@ struct HealingTests {
         #expect(ring.disk(2).contents(of: "/data/conclave.accept-loss") == nil)
     }
 
-    @Test("With a person's consent servers go on with what stands in front of the damage")
+    @Test("With accept-loss, members serve the writes before the corruption and keep the damaged logs for good")
     func acceptsLoss() throws {
         var ring = try ReplicaRing.written()
         try ring.restart { id, disk in
@@ -97,7 +99,7 @@ struct HealingTests {
         #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001.1").count == 5)
     }
 
-    @Test("While a voter is unheard, one that has forgotten its promises waits until nobody can count on them")
+    @Test("While a voter is unreachable, an emptied member waits for its forgotten promises to lapse before it follows")
     func forgottenPromise() throws {
         var ring = try ReplicaRing.written(5)
         let others = ring.ids.filter { $0 != ring.leader }
@@ -109,7 +111,7 @@ struct HealingTests {
         #expect(ring.role(others[1]) == .follower)
     }
 
-    @Test("A server without its data answers no reads in read-only mode")
+    @Test("A member with a corrupt log does not enter read-only mode")
     func noReads() throws {
         var ring = try ReplicaRing(3, apart: false, configure: { $0.readOnlyMode = true })
         ring.advance(milliseconds: 1_000)
@@ -120,7 +122,7 @@ struct HealingTests {
         #expect(ring.role(1) == .none && ring.role(2) == .readOnly)
     }
 
-    @Test("After an epoch in which nothing was written, a new leader can send a snapshot to the follower that it needs")
+    @Test("After an epoch without writes, a new leader reaches its quorum by sending a snapshot to a follower")
     func emptyEpoch() throws {
         var ring = try ReplicaRing(3, apart: false, ensemble: { $0.forceSnapshotSync = $0.myID == 2 })
         ring.advance(milliseconds: 1_000)
@@ -134,7 +136,7 @@ struct HealingTests {
         #expect(ring.serving == [1, 2] && ring.shows(4, at: 1))
     }
 
-    @Test("Whenever its leader is lost, a server votes as soon as it has healed")
+    @Test("If the leader is lost at any step of a member's healing, the member votes exactly if it has healed")
     func leaderLost() throws {
         var start = try ReplicaRing.written()
         start.cut(1)
@@ -155,7 +157,7 @@ struct HealingTests {
         #expect(outcomes.count == 2)
     }
 
-    @Test("Of two voters, an empty one gets its data from the other")
+    @Test("In an ensemble of two voters, a voter with an empty disk gets its data from the other")
     func pair() throws {
         var ring = try ReplicaRing.written(2)
         try ring.crash(2) { $0 = SimulatedDisk() }

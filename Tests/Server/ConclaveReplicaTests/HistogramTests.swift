@@ -8,7 +8,7 @@ import Testing
         microseconds.reduce(into: start) { $0.record(from: .start, to: Instant(nanoseconds: $1 * 1_000)) }
     }
 
-    @Test("A percentile is too high by a 32nd at most, at every size")
+    @Test("A histogram overestimates a percentile by at most 1/32, at every magnitude")
     func precision() throws {
         for value in Array(1...300) + (8..<40).flatMap({ (power: Int64) -> [Int64] in [1 << power - 1, 1 << power] }) {
             let median = try #require(histogram([1, value, Histogram.longest]).percentile(0.5))
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test("Durations of 0 count, and what an earlier copy has counted does not")
+    @Test("A histogram counts zero durations, and percentiles since an earlier copy exclude that copy's samples")
     func window() {
         let earlier = histogram(Array(repeating: 0, count: 99) + [9])
         #expect([0.99, 0.999].map { earlier.percentile($0) } == [0, 9])
@@ -33,7 +33,7 @@ import Testing
         #expect(latency.minimum == 0 && latency.average == 0.5 && latency.maximum == 1)
     }
 
-    @Test("The time in a transaction may be anything")
+    @Test("A histogram clamps durations that are computed from extreme or future timestamps")
     func oddClocks() {
         var times = Histogram()
         for start in [Int64.min, .min + 9, .max, 6] {

@@ -5,10 +5,10 @@ import ConclaveTree
 import ConclaveWire
 import Testing
 
-/// What the logs are read for, when many learners lack something at once.
+/// How a leader reads its log when many lagging learners need transactions from it at once.
 ///
-/// Strangers on the quorum port may say so too; once each of them had its order to the disk at once, and the server trapped
-/// behind the limit of orders (found by `Tests/Interop/run peers-fire`).
+/// Any connection to the quorum port can claim to be such a learner. If each of them got its disk read at once, the
+/// server would exceed its limit of storage requests and trap. `Tests/Interop/run peers-fire` covers real processes.
 struct HistoryQuestionTests {
     /// A leader whose history ends at 1:5, none of it in memory, and its actions so far.
     private struct Lone {
@@ -76,7 +76,7 @@ struct HistoryQuestionTests {
         }
     }
 
-    @Test("One learner's at a time, in the order in which they asked, and not for those who have left")
+    @Test("A leader reads its log for one lagging learner at a time, in order, and skips learners that have left")
     func oneAtATime() throws {
         var leader = try Lone()
         #expect(leader.node.phase == .leading)

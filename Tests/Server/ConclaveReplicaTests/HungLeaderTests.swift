@@ -18,7 +18,7 @@ struct HungLeaderTests {
     }
 
     @Test(
-        "A leader is replaced within a second, sessions go on, and it follows when it is well again",
+        "A hung leader is replaced within a second, its sessions survive, and it follows once it recovers",
         arguments: Fault.allCases, [3, 5])
     func replaced(_ fault: Fault, _ count: Int) throws {
         var (ring, leader, followers) = try ReplicaRing.beating(count)
@@ -39,7 +39,7 @@ struct HungLeaderTests {
         #expect(ring.leader == next && ring.shows(2, at: leader))
     }
 
-    @Test("A leader that stutters for 600 ms again and again keeps its office", arguments: Fault.allCases)
+    @Test("A leader that repeatedly hangs for 600 ms is not replaced", arguments: Fault.allCases)
     func stutters(_ fault: Fault) throws {
         var (ring, leader, _) = try ReplicaRing.beating()
         let roles = ring.roles
@@ -53,7 +53,7 @@ struct HungLeaderTests {
         #expect(ring.roles == roles)
     }
 
-    @Test("Nobody is blamed when the whole machine stands still, or every disk")
+    @Test("No server changes its role when the whole machine pauses or all disks stall together")
     func allAlike() throws {
         var (ring, leader, followers) = try ReplicaRing.beating { $0.diskBacklogBytes = 16 << 10 }
         let roles = ring.roles
@@ -80,7 +80,7 @@ struct HungLeaderTests {
         }
     }
 
-    @Test("A leader that gets just enough processor time for its heartbeats gives way")
+    @Test("A leader that gets just enough processor time for its heartbeats steps down")
     func starved() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         starve([leader], [220, 220, 220, 220], &ring)
@@ -88,7 +88,7 @@ struct HungLeaderTests {
         #expect(followers.contains(try #require(ring.leader)) && ring.hasSaid(leader, "processor"))
     }
 
-    @Test("Much work, a busy machine, short waits and one long wait cost no leader its office")
+    @Test("A leader does not step down for heavy work, a busy machine, or a few waits for a processor")
     func notStarved() throws {
         var (ring, leader, _) = try ReplicaRing.beating()
         let (roles, many) = (ring.roles, [Int64](repeating: 300, count: 20))
@@ -99,14 +99,14 @@ struct HungLeaderTests {
         #expect(ring.roles == roles)
     }
 
-    @Test("Servers that all starve keep their leader")
+    @Test("The leader stays when all servers are equally starved of processor time")
     func allStarved() throws {
         var (ring, _, _) = try ReplicaRing.beating()
         starve(ring.ids, .init(repeating: 200, count: 100), &ring)
         #expect(ring.serving == ring.ids && ring.nodes.allSatisfy { $0.currentEpoch == 1 })
     }
 
-    @Test("Bursts that starve whoever leads change the leader once")
+    @Test("Repeated bursts that starve the current leader of processor time cause only one change of leader")
     func bursts() throws {
         var (ring, _, _) = try ReplicaRing.beating()
         for _ in 0..<5 {
@@ -125,7 +125,7 @@ struct HungLeaderTests {
         #expect(try ring.reply(client)?.xid == ReservedXid.ping)
     }
 
-    @Test("A leader that the others need stays although its last follower is silent")
+    @Test("A leader that is needed for the quorum does not step down when its last follower is silent for 5 s")
     func needed() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         ring.cut(followers[0])
@@ -134,7 +134,7 @@ struct HungLeaderTests {
         #expect(ring.role(leader) == .leader)
     }
 
-    @Test("A leader that promises no heartbeats has all of syncLimit")
+    @Test("Followers do not abandon a silent leader before syncLimit if that leader has heartbeats turned off")
     func withoutHeartbeats() throws {
         var (ring, leader, followers) = try ReplicaRing.beating { if $0.myID == 3 { $0.leaderTimeoutMilliseconds = 0 } }
         try #require(leader == 3)
@@ -143,7 +143,9 @@ struct HungLeaderTests {
         #expect(followers.allSatisfy(ring.isLearning))
     }
 
-    @Test("A client that comes during an election waits for its end, but not for long", arguments: [true, false])
+    @Test(
+        "A client that connects during an election is served if the election ends soon, and is closed otherwise",
+        arguments: [true, false])
     func waitingClient(ends: Bool) throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         ring.silence(followers[1])

@@ -5,9 +5,9 @@ import Testing
 
 @testable import ConclaveReplica
 
-/// `leaderServes=no`: clients of an ensemble are left to those that do not lead.
+/// `leaderServes=no`: the leader leaves all clients to the other members.
 struct LeaderServesTests {
-    @Test("A leader that is told so turns clients away, its followers serve them, and it serves them when it follows")
+    @Test("With leaderServes=no, a server refuses clients while it leads and accepts them while it follows")
     func leaderTurnsAway() throws {
         var pair = LeaderAndLearner(leader: { $0.leaderServesClients = false }, learner: { _ in })
         let refused = pair.leader.open()
@@ -26,7 +26,7 @@ struct LeaderServesTests {
         #expect(pair.leader.closed[welcome] == nil)
     }
 
-    @Test("Sessions that come from elsewhere are no exception")
+    @Test("With leaderServes=no, the leader also refuses to resume a session from another server")
     func leaderTurnsSessionsAway() throws {
         var pair = LeaderAndLearner(leader: { $0.leaderServesClients = false }, learner: { _ in })
         let (_, session) = try pair.connect()
@@ -35,7 +35,7 @@ struct LeaderServesTests {
         #expect(pair.leader.closed[refused] == .leaderDoesNotServe)
     }
 
-    @Test("A server that stands alone serves whatever is said about leaders")
+    @Test("A standalone server accepts clients even with leaderServes=no")
     func alone() throws {
         var options = ServerOptions()
         options.leaderServesClients = false

@@ -7,7 +7,9 @@ import Testing
 
 @Suite("Lists of children")
 struct ListingTests {
-    @Test("Lists that are kept are never out of date", arguments: [0, 600, 8 << 20])
+    @Test(
+        "Cached lists of children match the tree after every random change, for any cache size",
+        arguments: [0, 600, 8 << 20])
     func kept(limit: Int) throws {
         var options = ServerOptions().withoutTurnBudget
         options.childListCacheBytes = limit
@@ -52,7 +54,7 @@ struct ListingTests {
         }
     }
 
-    @Test("A listing without readers has every other child and the caller's own reader, whatever has changed since")
+    @Test("A listing without readers has all other children and the caller's own reader, after any random changes")
     func withoutReaders() throws {
         var server = MachineHarness(ServerOptions().withoutTurnBudget)
         let client = try server.connect().id
@@ -78,7 +80,7 @@ struct ListingTests {
         }
     }
 
-    @Test("A listing without readers shows the writer after the tree was exchanged while the server did not serve")
+    @Test("A listing without readers still shows the writer after a snapshot has replaced the tree")
     func withoutReadersAfterSnapshot() throws {
         let readers = (10..<30).map { "\($0)-__READ__00000000\($0)" }
         func filled(with names: [String]) throws -> MachineHarness {
@@ -106,7 +108,7 @@ struct ListingTests {
         #expect(try listing(of: &server) == ["writer"])
     }
 
-    @Test("A short multiRead cannot ask for more than one connection may hold, however often it names a long list")
+    @Test("A multiRead whose results exceed the size limit fails with a marshalling error")
     func amplification() throws {
         var options = ServerOptions()
         options.multiReadBytes = 10_000

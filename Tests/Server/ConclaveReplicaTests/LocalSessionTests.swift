@@ -18,7 +18,7 @@ struct LocalSessionTests {
 
     // MARK: Kept to itself
 
-    @Test("A session at a learner is made and ended without the leader and without a transaction")
+    @Test("A learner creates and closes a local session without the leader and without a transaction")
     func noTransaction() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.connect()
@@ -31,7 +31,7 @@ struct LocalSessionTests {
         #expect(pair.calls.isEmpty && pair.replicated.isEmpty)
     }
 
-    @Test("A leader keeps the sessions of its own clients to itself as well")
+    @Test("A leader creates and closes the local sessions of its own clients without a transaction")
     func atLeader() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.leader.connect()
@@ -42,7 +42,7 @@ struct LocalSessionTests {
         #expect(pair.leader.log.count == 1)
     }
 
-    @Test("Without the option sessions are global")
+    @Test("Sessions are global when local sessions are turned off")
     func off() throws {
         var pair = LeaderAndLearner()
         let (_, session) = try pair.connect()
@@ -50,7 +50,7 @@ struct LocalSessionTests {
         #expect(pair.learner.machine.sessions.local.count == 0)
     }
 
-    @Test("Writes of a session that it does not know a leader carries out for another server")
+    @Test("A leader performs the writes that a learner forwards for a local session")
     func writes() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, _) = try pair.connect()
@@ -60,14 +60,14 @@ struct LocalSessionTests {
         guard case .data([2], _) = get.body else { return #expect(Bool(false), "\(get)") }
     }
 
-    @Test("A leader without local sessions refuses them: it knows every session that there is")
+    @Test("A leader with local sessions turned off refuses a write from a learner's local session as expired")
     func leaderWithout() throws {
         var pair = LeaderAndLearner(leader: { _ in }, learner: Self.local)
         let (id, _) = try pair.connect()
         #expect(try pair.perform(.create("/a"), on: id).header.error == .sessionExpired)
     }
 
-    @Test("A leader refuses unknown sessions of its own number, and those that it has seen end")
+    @Test("A leader refuses forwarded writes of ended or its own unknown sessions, and ephemerals of unknown ones")
     func ended() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let own = SessionID(rawValue: 1 << 56 | 77)
@@ -95,7 +95,7 @@ struct LocalSessionTests {
 
     // MARK: Ending and moving
 
-    @Test("The server ends a local session by itself that is not heard of; pings keep it")
+    @Test("Pings keep a local session alive, and its server expires a silent one without a transaction")
     func expiry() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.connect(timeout: 10_000)
@@ -113,7 +113,7 @@ struct LocalSessionTests {
         #expect(pair.replicated.isEmpty)
     }
 
-    @Test("Its own server takes it back, and closes the connection that had it")
+    @Test("A local session resumes on its own server, which closes the session's previous connection")
     func reattach() throws {
         var pair = LeaderAndLearner(Self.local)
         let (first, session) = try pair.connect()
@@ -124,7 +124,7 @@ struct LocalSessionTests {
         #expect(pair.learner.machine.sessions.local.count == 1)
     }
 
-    @Test("At any other server it has ended")
+    @Test("A local session is reported as expired by every server but its own")
     func moved() throws {
         var pair = LeaderAndLearner(Self.local)
         let (_, session) = try pair.connect()
@@ -136,14 +136,14 @@ struct LocalSessionTests {
         #expect(try pair.reattach(other).answer?.session == SessionID.none)
     }
 
-    @Test("It outlives its server's role, with its full time, if the client comes back there")
+    @Test("A local session survives a period without a leader, and gets a full timeout when its server serves again")
     func roleEnds() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, session) = try pair.connect()
         pair.learner.machine.stopServing(at: pair.learner.moment)
         pair.learner.drain()
         #expect(pair.learner.closed[id] == .notServing)
-        // As long as nobody is served, nobody's time is over.
+        // Sessions do not expire while the server is not serving.
         pair.learner.advance(milliseconds: 60_000)
         pair.serve(as: .follower)
         pair.learner.advance(milliseconds: 9_000)
@@ -163,7 +163,7 @@ struct LocalSessionTests {
         #expect(pair.learner.closed[id] == .sessionLimit(2))
     }
 
-    @Test("A client's close waits for what it has asked for before")
+    @Test("The reply to closing a local session waits for the replies to the client's earlier writes")
     func closeBehindWrite() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, _) = try pair.connect()
@@ -179,7 +179,9 @@ struct LocalSessionTests {
 
     // MARK: Ephemeral nodes
 
-    @Test("Ephemeral nodes are refused, in a multi too, and nobody else hears of it", arguments: [1, 3] as [Int32])
+    @Test(
+        "Without upgrading, a local session's ephemeral create is refused without a transaction, also in a multi",
+        arguments: [1, 3] as [Int32])
     func refused(flags: Int32) throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, _) = try pair.connect()
@@ -197,7 +199,7 @@ struct LocalSessionTests {
         #expect(pair.leader.log.isEmpty)
     }
 
-    @Test("A refusal waits for what was asked for before")
+    @Test("The refusal of a local session's ephemeral node waits for the replies to earlier writes")
     func refusedInOrder() throws {
         var pair = LeaderAndLearner(Self.local)
         let (id, _) = try pair.connect()
@@ -212,9 +214,7 @@ struct LocalSessionTests {
         #expect(second.header.xid == refused && second.header.error == .ephemeralOnLocalSession)
     }
 
-    @Test(
-        "With upgrading, the first ephemeral node makes the session a global one, with a transaction in front of its own"
-    )
+    @Test("With upgrading, the first ephemeral create makes a local session global in a preceding transaction")
     func upgrade() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()
@@ -236,7 +236,7 @@ struct LocalSessionTests {
         #expect(pair.learner.machine.tree.ephemeralCount == 0)
     }
 
-    @Test("When the last local session has gone its server need not be woken for it any more")
+    @Test("A server has no overdue timer left after its last local session was closed or upgraded")
     func rest() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, _) = try pair.connect()
@@ -248,7 +248,7 @@ struct LocalSessionTests {
         #expect(pair.learner.machine.nextDeadline > pair.learner.now)
     }
 
-    @Test("A multi with an ephemeral node upgrades as well, and so does a leader for its own clients")
+    @Test("A multi with an ephemeral node upgrades a local session, and a leader upgrades its own clients' sessions")
     func upgradeByMulti() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()
@@ -261,7 +261,7 @@ struct LocalSessionTests {
         #expect(pair.leader.machine.sessions.local.count == 0)
     }
 
-    @Test("An upgraded session ends by the leader's clock, and its pings mean that the leader has heard")
+    @Test("The leader confirms the pings of an upgraded session, and expires the session when it falls silent")
     func upgradedExpiry() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()
@@ -277,7 +277,7 @@ struct LocalSessionTests {
         #expect(pair.learner.machine.tree.ephemeralCount == 0 && pair.learner.machine.tree.sessions.isEmpty)
     }
 
-    @Test("A ping during the upgrade is answered when the leader knows the session")
+    @Test("A ping during a session's upgrade is answered only once the leader knows the session")
     func pingDuringUpgrade() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()
@@ -292,7 +292,7 @@ struct LocalSessionTests {
         #expect(pair.calls.last == .revalidate(session.session, timeoutMilliseconds: 10_000, purpose: .ping))
     }
 
-    @Test("A client that comes back during the upgrade waits for its end")
+    @Test("A client that reconnects during its session's upgrade gets its connect response after the upgrade")
     func reattachDuringUpgrade() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (first, session) = try pair.connect()
@@ -307,7 +307,7 @@ struct LocalSessionTests {
         #expect(!pair.calls.contains(.revalidate(session.session, timeoutMilliseconds: 10_000)))
     }
 
-    @Test("A leader that has no room for the session refuses the node, and the session is over")
+    @Test("An upgrade beyond the leader's session limit fails the ephemeral create and ends the session")
     func refusedUpgrade() throws {
         var pair = LeaderAndLearner(
             leader: {
@@ -320,7 +320,7 @@ struct LocalSessionTests {
         #expect(try pair.reattach(session).answer?.session == SessionID.none)
     }
 
-    @Test("If the role ends during the upgrade the session is not local again: the transaction may still come")
+    @Test("A session whose upgrade is interrupted by the loss of the leader does not become local again")
     func roleEndsDuringUpgrade() throws {
         var pair = LeaderAndLearner(Self.upgrading)
         let (id, session) = try pair.connect()

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-/// A session whose client has gone from one learner to another server, while things of it are still on their way.
+/// A session that moves from a learner to another server while some of its requests are still in flight.
 @Suite struct MovedSessionTests {
     private static let node = ClientRequest.create(
         CreateRequest(path: "/late", data: [], acl: .open, mode: .persistent, wantsStat: true))
@@ -19,7 +19,7 @@ import Testing
             at: moment)
     }
 
-    @Test("A ping that was long on its way does not take a session back, and so no write behind it is done")
+    @Test("A late ping from a session's former server does not take the session back, and the write after it fails")
     func latePing() throws {
         var pair = LeaderAndLearner()
         let (id, session) = try pair.connect()
@@ -37,7 +37,7 @@ import Testing
         #expect(isThere)
     }
 
-    @Test("A client that comes back takes its session along")
+    @Test("A session that has moved to another server can resume on its former server and write there")
     func comesBack() throws {
         var pair = LeaderAndLearner()
         let (_, session) = try pair.connect()
@@ -48,7 +48,9 @@ import Testing
         #expect(try pair.perform(Self.node, on: id).header.error == .ok)
     }
 
-    @Test("A connect request that its client has given up takes the session from nobody", arguments: [true, false])
+    @Test(
+        "A connect request that its client has abandoned does not take the session from its current connection",
+        arguments: [true, false])
     func abandoned(_ isAbandoned: Bool) throws {
         var harness = MachineHarness()
         let (present, session) = try harness.connect()

@@ -51,14 +51,14 @@ struct NodeSweepTests {
         #expect(scene.server.machine.nextDeadline.milliseconds(since: scene.server.now) == 59_998)
     }
 
-    @Test("With default settings, a sweep makes no pause that would limit it to Apache's 10,000 deletions a minute")
+    @Test("With default settings, a sweep does not pause to keep to Apache's limit of 10,000 deletions a minute")
     func noLimit() throws {
         var scene = try Scene(containers: slice + 1)
         scene.pass(60_000)
         #expect(scene.server.machine.nextDeadline.duration(since: scene.server.now) < .microseconds(10))
     }
 
-    @Test("A slice is not proposed before the previous one is committed, and the server sleeps meanwhile")
+    @Test("A sweep proposes no further deletions until its previous slice is committed, and sleeps meanwhile")
     func waitsForCommit() throws {
         var scene = try Scene(containers: slice + 1)
         for milliseconds: Int64 in [60_000, 1, 1] { scene.server.advance(milliseconds: milliseconds) }
@@ -66,7 +66,7 @@ struct NodeSweepTests {
         #expect(scene.server.machine.nextDeadline.milliseconds(since: scene.server.now) > 1_000)
     }
 
-    @Test("A slice deletes as many containers as clients have made transactions since the previous slice")
+    @Test("A sweep's slice deletes as many containers as clients have made transactions since the previous slice")
     func outrunsClients() throws {
         var scene = try Scene(containers: 3 * slice)
         scene.server.advance(milliseconds: 60_000)
@@ -76,7 +76,7 @@ struct NodeSweepTests {
     }
 
     @Test(
-        "An operator's limit counts per minute, whether checks are more or less frequent than the deletions",
+        "A sweep keeps to the configured deletions per minute, whether the check interval is short or long",
         arguments: [200, 5_000] as [Int64], [60, 1_200])
     func limit(checkMilliseconds: Int64, perMinute: Int) throws {
         var scene = try Scene(containers: perMinute / 6 + 10) {
@@ -109,7 +109,7 @@ struct NodeSweepTests {
         #expect(scene.pass(60_000) == 1 && !scene.has("/ttl"))
     }
 
-    @Test("A slice looks at a limited number of nodes, and the next slice continues behind them")
+    @Test("A sweep's slice visits a limited number of nodes, and the next slice continues where it stopped")
     func visits() throws {
         var scene = try Scene(containers: 1)
         for first in stride(from: 0, to: NodeSweeper.sliceVisits, by: 512) {

@@ -18,7 +18,7 @@ struct ObserverMasterTests {
         .create(CreateRequest(path: NodePath(name), data: [], acl: .open, mode: .persistent, wantsStat: true))
     }
 
-    @Test("An observer learns from a follower, and its clients read, write, sync and ping as elsewhere")
+    @Test("An observer that replicates from a follower serves its clients' writes, syncs and pings")
     func follows() throws {
         var (ring, leader) = try Self.ring(4, observers: 1)
         #expect(ring.role(4) == .observer)
@@ -40,7 +40,7 @@ struct ObserverMasterTests {
         #expect(ring.shows(5, at: 4))
     }
 
-    @Test("When its follower is gone an observer takes another, and the leader if there is none")
+    @Test("An observer that loses its follower switches to another, and uses the leader if there is no follower")
     func changes() throws {
         var (ring, _) = try Self.ring(4, observers: 1)
         let first = try #require(ring.master(of: 4))
@@ -56,7 +56,7 @@ struct ObserverMasterTests {
     }
 
     @Test(
-        "What a client sends to a follower is not done when it has gone to that follower's observer",
+        "A follower rejects a write on a session's old connection after the session moved to its observer",
         arguments: [false, true])
     func movedToObserver(whileJoining: Bool) throws {
         var (ring, leader) = try Self.ring(4, observers: 1)
@@ -77,7 +77,7 @@ struct ObserverMasterTests {
         #expect(ring.closed[old] == .sessionMoved(known.session))
     }
 
-    @Test("What a client has sent to one observer is not done when it has gone to another of the same follower")
+    @Test("A session that moves between two observers of one follower cannot write or ping on its old connection")
     func moved() throws {
         var (ring, leader) = try Self.ring(4, observers: 2)
         let follower: ServerID = leader == 1 ? 2 : 1

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-/// What is too long is refused to whoever asked, and nothing that is taken is too long for a later step.
+/// Oversized requests are refused, and an accepted request never exceeds a limit in a later step.
 struct OversizeTests {
     private func options(_ requestBytes: Int, extraBytes: Int? = nil) -> ServerOptions {
         var options = ServerOptions()
@@ -23,9 +23,7 @@ struct OversizeTests {
 
     private let ofEveryone = [ACL(.all, for: Identity(scheme: "auth", id: ""))]
 
-    @Test(
-        "A request that is too long is refused in its turn, with both numbers, and nothing else on the connection suffers"
-    )
+    @Test("An oversized request is refused in order, with its size and the limit, and other requests are unaffected")
     func refusedInTurn() throws {
         var server = MachineHarness(options(2_000))
         let client = try server.connect().id
@@ -51,7 +49,7 @@ struct OversizeTests {
         #expect(server.notes.contains { $0.message.contains("600022 bytes, 2000 are allowed") })
     }
 
-    @Test("A request of exactly the limit is taken, one byte more is not")
+    @Test("A request of exactly the size limit is accepted, and a request one byte longer is refused")
     func exact() throws {
         var server = MachineHarness(options(2_000))
         let client = try server.connect().id
@@ -63,7 +61,7 @@ struct OversizeTests {
         #expect(try server.perform(more, on: client).header.error == .badArguments)
     }
 
-    @Test("Watches that come back after a reconnection are taken also where requests are limited to less")
+    @Test("A setWatches request is accepted even if it exceeds the request size limit")
     func restoredWatches() throws {
         var server = MachineHarness(options(2_000))
         let client = try server.connect().id
@@ -74,7 +72,7 @@ struct OversizeTests {
         #expect(server.machine.connections.watches.entryCount == 5_000)
     }
 
-    @Test("Lists that are copied into many nodes cannot make a transaction that others refuse")
+    @Test("A multi whose expanded auth ACLs would exceed the transaction size limit is refused and changes nothing")
     func copiedLists() throws {
         var server = MachineHarness(options(20_000))
         let client = try server.connect().id
@@ -95,7 +93,7 @@ struct OversizeTests {
         #expect(server.log.allSatisfy { Proposal($0).body.count <= server.machine.options.sizes.transactionBytes })
     }
 
-    @Test("A connection proves thousands of identities, and no more than go to a leader with each write")
+    @Test("A connection can add 1,200 identities, and is closed when they become too large to forward to a leader")
     func manyIdentities() throws {
         var server = MachineHarness(options(20_000))
         let client = try server.connect().id
@@ -109,7 +107,7 @@ struct OversizeTests {
         #expect(server.closed[client] == .authenticationFailed)
     }
 
-    @Test("The end of a session fits into a transaction, however many nodes it owns")
+    @Test("Closing a session with many ephemeral nodes deletes them all within the transaction size limit")
     func longFarewell() throws {
         var server = MachineHarness(options(1_024))
         let (owner, other) = (try server.connect().id, try server.connect().id)
@@ -127,7 +125,7 @@ struct OversizeTests {
         #expect(server.machine.metrics.digestMismatches == 0)
     }
 
-    @Test("An answer that is longer than one can be is refused in its place")
+    @Test("A read whose reply would exceed the size limit fails with a marshalling error, and the connection stays")
     func longAnswer() throws {
         var options = ServerOptions()
         options.answerBytes = 500
@@ -138,7 +136,9 @@ struct OversizeTests {
         #expect(try server.perform(.exists(path: "/a", watch: false), on: client).header.error == .ok)
     }
 
-    @Test("Whatever is proposed fits, at random sizes around the limits", arguments: 0..<8 as Range<UInt64>)
+    @Test(
+        "No proposal exceeds the transaction size limit, for random requests near the size limits",
+        arguments: 0..<8 as Range<UInt64>)
     func proposed(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var server = MachineHarness(options(3_000, extraBytes: seed.isMultiple(of: 2) ? nil : 0).withoutTurnBudget)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-/// A server says that it confirms pings where it does, and nowhere else.
+/// A server announces ping confirmation only if its ping replies really confirm the session.
 struct PingConfirmationTests {
     /// What a new client is told, and the length of the answer.
     private static func ask(
@@ -19,7 +19,7 @@ struct PingConfirmationTests {
         return (PingConfirmation.isGiven(header, reader), header.error, frame.count)
     }
 
-    @Test("A server that stands alone confirms pings; to all others the node is simply not there")
+    @Test("A standalone server announces ping confirmation in a noNode reply for the reserved path only")
     func alone() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -27,13 +27,13 @@ struct PingConfirmationTests {
         #expect(answer.isGiven && answer.error == .noNode)
         let other = try Self.ask(&server, .exists(path: "/zookeeper/confirms-ping", watch: false), on: client)
         #expect(!other.isGiven && other.error == .noNode && other.bytes == 16)
-        // Whoever makes the node gets what he asks for, and clients are careful.
+        // If a client creates the reserved node, the reply is an ordinary one and announces nothing.
         _ = try server.perform(.create(PingConfirmation.path), on: client)
         let made = try Self.ask(&server, on: client)
         #expect(!made.isGiven && made.error == .ok)
     }
 
-    @Test("A learner confirms pings only if its leader says that it confirms sessions", arguments: [true, false])
+    @Test("A learner announces ping confirmation only if its leader confirms sessions", arguments: [true, false])
     func learner(_ isConfirming: Bool) throws {
         var pair = LeaderAndLearner()
         for role in [ServingRole.follower, .observer] {
@@ -45,7 +45,7 @@ struct PingConfirmationTests {
         #expect(try Self.ask(&pair.leader, on: client).isGiven)
     }
 
-    @Test("A server without a leader confirms nothing")
+    @Test("A read-only server does not announce ping confirmation")
     func readOnly() throws {
         var pair = LeaderAndLearner { $0.readOnlyMode = true }
         pair.serve(as: .follower)
@@ -57,7 +57,7 @@ struct PingConfirmationTests {
         #expect(try !Self.ask(&pair.learner, on: id).isGiven)
     }
 
-    @Test("In an ensemble of Conclave's every server confirms pings, observers of followers too")
+    @Test("Every member of a Conclave ensemble announces ping confirmation, including observers of followers")
     func ensemble() throws {
         var ring = try ReplicaRing(
             5, apart: false, observers: 2, ensemble: { $0.observerPort = ReplicaRing.observerPort })

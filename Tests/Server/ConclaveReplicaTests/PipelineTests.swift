@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 struct PipelineTests {
-    @Test("Nothing is answered or shown before its receipt")
+    @Test("A write is neither acknowledged nor visible to other clients before it is synced to disk")
     func durableBeforeAcknowledged() throws {
         var server = MachineHarness()
         let writer = try server.connect().id
@@ -26,7 +26,7 @@ struct PipelineTests {
         #expect(try server.perform(.exists(path: "/a", watch: false), on: reader).header.error == .ok)
     }
 
-    @Test("A read behind a write of the same connection waits; one of another connection does not")
+    @Test("A read waits for earlier writes of its own connection, but not for writes of another connection")
     func orderWithinAConnection() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -54,7 +54,7 @@ struct PipelineTests {
         #expect(server.machine.pipeline.count == 0)
     }
 
-    @Test("Validation sees changes in flight")
+    @Test("A write is validated against earlier writes that are not yet committed")
     func changesInFlight() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -74,7 +74,7 @@ struct PipelineTests {
         #expect(codes == [.ok, .ok, .nodeExists, .notEmpty, .ok, .ok, .noNode])
     }
 
-    @Test("Every write has its own zxid, refused ones too, and the digests are those of the tree")
+    @Test("Every write gets the next zxid, even a refused one, and each logged digest matches the tree")
     func zxidsAndDigests() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -121,7 +121,7 @@ struct PipelineTests {
         #expect(after.header.error == .ok)
     }
 
-    @Test("The parts of a multi see each other, share a zxid and report the versions in between")
+    @Test("The operations of a multi see each other's changes, share a zxid and report intermediate versions")
     func multi() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -141,7 +141,7 @@ struct PipelineTests {
         #expect(results[4] == .checked)
     }
 
-    @Test("A create2 inside a multi is logged as a create, which the reference can replay")
+    @Test("A create2 inside a multi is logged as a create, which Apache's server can replay")
     func create2InsideMulti() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -153,7 +153,7 @@ struct PipelineTests {
         #expect(parts.map(\.operation) == [.create])
     }
 
-    @Test("A sync is answered behind everything in flight, at once if there is nothing")
+    @Test("A sync is answered after all writes in flight, and at once if there are none")
     func sync() throws {
         var server = MachineHarness()
         let writer = try server.connect().id
@@ -169,7 +169,7 @@ struct PipelineTests {
         #expect(try server.perform(.sync(path: "/b"), on: other).body == .path("/b"))
     }
 
-    @Test("Pings are answered in the order of the requests, as the reference does")
+    @Test("A ping is answered after the connection's earlier write, as on Apache's server")
     func pings() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -186,7 +186,9 @@ struct PipelineTests {
         #expect(alone.header.xid == ReservedXid.ping && alone.header.error == .ok)
     }
 
-    @Test("Refusals do not overtake what was sent before them", arguments: [13, 9, 4, 999] as [Int32])
+    @Test(
+        "The error reply to a malformed or unsupported request does not overtake an earlier write's reply",
+        arguments: [13, 9, 4, 999] as [Int32])
     func refusalsInOrder(code: Int32) throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -206,7 +208,7 @@ struct PipelineTests {
         #expect((server.closed[client] != nil) == (code == 999))
     }
 
-    @Test("Above the limit of requests in flight, connections with unanswered requests wait, and then go on")
+    @Test("At the limit of outstanding requests, a busy connection pauses and resumes while others are served")
     func backPressure() throws {
         var options = ServerOptions()
         options.backPressure.outstandingLimit = 10

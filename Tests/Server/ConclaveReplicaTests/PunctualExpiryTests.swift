@@ -11,7 +11,7 @@ struct PunctualExpiryTests {
     private static let read = ClientRequest.exists(path: "/", watch: false)
 
     @Test(
-        "A standalone server ends a session within 100 ms after the timeout of its last request, whatever the tick",
+        "A standalone server expires a silent session at most 100 ms after its timeout, whatever the tick",
         arguments: [7, 500, 3_000] as [Int64], [false, true])
     func standalone(tick: Int64, isLocal: Bool) throws {
         var options = ServerOptions()
@@ -60,7 +60,7 @@ struct PunctualExpiryTests {
     }
 
     @Test(
-        "A leader counts the timeout from a ping or a write although the follower skips touches, as earlier releases do",
+        "A leader restarts a session's timeout on a forwarded ping or write, even if the follower reports no touch",
         arguments: [ClientRequest.ping, .create("/node")])
     func followerSkipsTouches(proof: ClientRequest) throws {
         var pair = LeaderAndLearner()
@@ -73,7 +73,7 @@ struct PunctualExpiryTests {
         #expect(pair.leader.machine.tree.sessions[response.session] != nil)
     }
 
-    @Test("A follower reports a request in every millisecond, because it does not know its leader's buckets")
+    @Test("A follower reports a session's activity for every millisecond in which the session sends a read")
     func followerSkipsNothing() throws {
         var pair = LeaderAndLearner()
         let (id, response) = try pair.connect()

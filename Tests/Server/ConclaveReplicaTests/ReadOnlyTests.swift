@@ -44,9 +44,7 @@ struct ReadOnlyTests {
         func reason(_ id: ConnectionID) -> DropReason? { pair.learner.closed[id] }
     }
 
-    @Test(
-        "Clients that asked for it are told that the server is read-only, and read; nobody else hears of their sessions"
-    )
+    @Test("A read-only server serves reads to clients that allow it, and does not log or forward their sessions")
     func reads() throws {
         var server = try Lonely()
         let (id, session) = try server.connect()
@@ -64,7 +62,7 @@ struct ReadOnlyTests {
     }
 
     @Test(
-        "Whatever needs a quorum is refused, with the last zxid that the server knows",
+        "A read-only server refuses every request that needs a quorum, and replies with its last zxid",
         arguments: [
             .create("/b"), .create("/b", flags: 1), .create("/b", flags: 4), .delete(path: "/a", version: -1),
             .setData(path: "/a", data: [], version: -1), .setACL(path: "/a", acl: .open, version: -1),
@@ -86,14 +84,16 @@ struct ReadOnlyTests {
         #expect(server.pair.learner.machine.takeLeaderCalls().isEmpty && server.pair.learner.unsynced.isEmpty)
     }
 
-    @Test("Clients that did not ask for it are turned away without a word", arguments: [false, nil] as [Bool?])
+    @Test(
+        "A read-only server closes a client that does not allow read-only mode, without a response",
+        arguments: [false, nil] as [Bool?])
     func others(readOnly: Bool?) throws {
         var server = try Lonely()
         let (id, answer) = try server.greet(.new(readOnly: readOnly))
         #expect(answer == nil && server.reason(id) == .onlyReadOnly)
     }
 
-    @Test("Nobody goes back in time")
+    @Test("A read-only server refuses a client that has seen a higher zxid than the server")
     func ahead() throws {
         var server = try Lonely()
         let last = server.pair.learner.machine.tree.lastProcessed
@@ -103,7 +103,7 @@ struct ReadOnlyTests {
         #expect(try server.greet(.new(lastZxidSeen: last, readOnly: true)).answer?.readOnly == true)
     }
 
-    @Test("Of sessions that are not its own it says nothing: neither that they live nor that they have ended")
+    @Test("A read-only server closes a request to resume a global or unknown session, without reporting expiry")
     func strangers() throws {
         var server = try Lonely()
         let (id, answer) = try server.greet(.again(server.global.session, readOnly: true))
@@ -118,7 +118,7 @@ struct ReadOnlyTests {
         #expect(try server.pair.reattach(server.global.session).answer?.session == server.global.session.session)
     }
 
-    @Test("A session of its own comes back, with its password only")
+    @Test("A session created on a read-only server resumes there, but only with the right password")
     func own() throws {
         var server = try Lonely()
         let (first, session) = try server.connect()
@@ -131,7 +131,7 @@ struct ReadOnlyTests {
         #expect(server.reason(second) == nil)
     }
 
-    @Test("A session that is not heard of ends")
+    @Test("A read-only server expires a session that stays silent for its timeout")
     func expiry() throws {
         var server = try Lonely()
         let (id, session) = try server.connect()
@@ -143,7 +143,7 @@ struct ReadOnlyTests {
         #expect(server.reason(id) == .sessionEnded(session.session))
     }
 
-    @Test("When a leader is found everybody is dropped, and sessions that nobody else knows are forgotten")
+    @Test("A read-only server that finds a leader closes its connections and forgets its read-only sessions")
     func back() throws {
         var server = try Lonely()
         let (id, session) = try server.connect()
@@ -156,7 +156,7 @@ struct ReadOnlyTests {
         #expect(try server.pair.perform(.create("/b"), on: other).header.error == .ok)
     }
 
-    @Test("With local sessions a session goes on through both kinds of serving, at this one server")
+    @Test("A local session survives its server's change to read-only mode and back")
     func localThrough() throws {
         var server = try Lonely {
             $0.readOnlyMode = true

@@ -8,7 +8,7 @@ import Testing
 struct ReconfigurationTests {
     private static let removal = ClientRequest.reconfig(joining: nil, leaving: "3", newMembers: nil, version: -1)
 
-    @Test("A server that stands alone has no ensemble to change, and says first whether that would be allowed")
+    @Test("A standalone server refuses a reconfiguration as disabled, or as unimplemented if it is enabled")
     func alone() throws {
         for (isEnabled, code) in [(true, .unimplemented), (false, .reconfigurationDisabled)]
             as [(Bool, ZooKeeperError.Code)]
@@ -22,7 +22,7 @@ struct ReconfigurationTests {
     }
 
     @Test(
-        "A leader that a change removes hands over to the server that it names, without an election",
+        "A leader that a reconfiguration removes hands over to a successor without an election",
         arguments: [3, 5])
     func leaderRemoved(count: Int) throws {
         var ring = try ReplicaRing(

@@ -3,10 +3,10 @@ import ConclaveReplica
 import ConclaveWire
 import Testing
 
-/// When a server of an ensemble begins and ends to be read-only (ClientProtocol.md, section 12).
+/// When a member of an ensemble enters and leaves read-only mode (ClientProtocol.md, section 12).
 struct ReplicaReadOnlyTests {
     @Test(
-        "Who looks for a leader for two seconds, or a tick if that is longer, serves read-only",
+        "A member without a leader turns read-only after two seconds, or after one tick if that is longer",
         arguments: [(100, 2000), (2000, 2000), (3000, 3000)] as [(Int64, Int64)])
     func begin(tick: Int64, wait: Int64) throws {
         var ring = try ReplicaRing(apart: true, tick: tick) { $0.readOnlyMode = true }
@@ -18,14 +18,14 @@ struct ReplicaReadOnlyTests {
         #expect(try ring.greet(1, .new(readOnly: true)).1?.readOnly == true)
     }
 
-    @Test("Without the option nobody does")
+    @Test("A member without a leader never turns read-only if read-only mode is off")
     func off() throws {
         var ring = try ReplicaRing(apart: true) { _ in }
         ring.advance(milliseconds: 60_000)
         #expect(ring.roles == [[], [], []])
     }
 
-    @Test("Who finds a leader in time never does, however long it leads")
+    @Test("Members that elect a leader in time never turn read-only")
     func inTime() throws {
         var ring = try ReplicaRing(apart: false) { $0.readOnlyMode = true }
         ring.advance(milliseconds: 60_000)
@@ -34,7 +34,7 @@ struct ReplicaReadOnlyTests {
         #expect(!ring.roles.joined().contains(.readOnly))
     }
 
-    @Test("When the servers find each other clients are dropped, then everybody is served")
+    @Test("Read-only members that form a quorum drop their clients and then serve normally")
     func end() throws {
         var ring = try ReplicaRing(apart: true) { $0.readOnlyMode = true }
         ring.advance(milliseconds: 5_000)
@@ -50,7 +50,7 @@ struct ReplicaReadOnlyTests {
         #expect(try ring.greet(2, .new(readOnly: true)).1?.readOnly == false)
     }
 
-    @Test("Who is cut off alone serves read-only, the others go on")
+    @Test("A member that is cut off turns read-only while the others keep serving, and follows again afterwards")
     func cutOff() throws {
         var ring = try ReplicaRing(apart: false) { $0.readOnlyMode = true }
         ring.advance(milliseconds: 5_000)

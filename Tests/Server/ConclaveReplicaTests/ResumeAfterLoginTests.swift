@@ -91,7 +91,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "A client that has not logged in does not disturb the owner, and delays the session's expiry only within a bound",
+        "Resuming without a login leaves a session's owner connected, and delays its expiry only up to a limit",
         arguments: [[Scheme.sasl], [.x509], [.x509, .x509], [.x509, .sasl]], [false, true])
     func withoutLogin(schemes: [Scheme], isLocal: Bool) throws {
         for attempt in UnauthenticatedAttempt.allCases {
@@ -110,7 +110,9 @@ struct ResumeAfterLoginTests {
         }
     }
 
-    @Test("A login moves the session and restarts its timeout", arguments: [false, true], [false, true])
+    @Test(
+        "A login on a resuming connection moves the session there and restarts its timeout",
+        arguments: [false, true], [false, true])
     func login(isLocal: Bool, usesKerberos: Bool) throws {
         var scene = try Scene(isLocal: isLocal)
         scene.pass(9_000)
@@ -131,7 +133,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "The connect response restarts the timeout wherever a client without SASL may rely on it",
+        "The connect response restarts the session's timeout if clients may authenticate without SASL",
         arguments: [Scheme.x509, .digest, .ip])
     func withoutSASL(scheme: Scheme) throws {
         var scene = try Scene([scheme, .sasl])
@@ -157,7 +159,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "Past the bound a connect request gets no response while the session lives, and a login renews the bound",
+        "Connect requests without a login extend a session only up to a limit, which a login resets",
         arguments: [false, true], [false, true])
     func bound(isLocal: Bool, logsIn: Bool) throws {
         var scene = try Scene(isLocal: isLocal)
@@ -187,7 +189,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "Under a leader or relay of an earlier release or of Apache's, the response also restarts the timeout",
+        "A connect response before the login restarts the timeout under Apache's and older leaders and relays too",
         arguments: [RevalidationLevel.plain, .confirmed, .beforeLogin], [false, true])
     func earlierLeader(level: RevalidationLevel, isRelayed: Bool) throws {
         var pair = LeaderAndLearner {

@@ -6,7 +6,7 @@ import Testing
 
 struct ReturningSessionTests {
     @Test(
-        "A client that counts its requests anew at another learner is not told the outcome of an earlier write",
+        "A client that reuses an xid on another learner does not get the result of its earlier write",
         arguments: [ServingRole.follower, .observer])
     func sameXid(role: ServingRole) throws {
         var ring = try ReplicaRing(4, apart: false, observers: 1)
@@ -35,7 +35,7 @@ struct ReturningSessionTests {
         #expect(ring.shows(1, at: target))
     }
 
-    @Test("A local session that moves during its upgrade is taken when the upgrade and its write are committed")
+    @Test("A local session that moves during its upgrade resumes once the upgrade and its write are committed")
     func upgrade() throws {
         var ring = try ReplicaRing(
             apart: false, configure: { ($0.localSessions, $0.upgradesLocalSessions) = (true, true) })
@@ -60,7 +60,7 @@ struct ReturningSessionTests {
         #expect(try ring.reply(second)?.error == .nodeExists)
     }
 
-    @Test("Later answers about a session wait behind a delayed one, and answers about other sessions do not")
+    @Test("A delayed revalidation reply holds back later replies for its session, but not those for other sessions")
     func order() {
         var answers = RevalidationReplies()
         let write = Zxid(epoch: 1, counter: 5)

@@ -7,13 +7,14 @@ import Testing
 
 struct SessionTests {
     @Test(
-        "Time-outs are held within the server's bounds", arguments: [(1, 6000), (10_000, 10_000), (1_000_000, 60_000)])
+        "A requested session timeout is clamped to the server's minimum and maximum",
+        arguments: [(1, 6000), (10_000, 10_000), (1_000_000, 60_000)])
     func negotiation(asked: Int32, granted: Int32) throws {
         var server = MachineHarness()
         #expect(try server.connect(timeout: asked).session.timeoutMilliseconds == granted)
     }
 
-    @Test("Old clients without the read-only byte get an answer without it")
+    @Test("A connect request without the read-only byte gets a response without that byte")
     func oldHandshake() throws {
         var server = MachineHarness()
         let id = server.open()
@@ -25,7 +26,7 @@ struct SessionTests {
         #expect(try server.connectResponse(id)?.readOnly == nil)
     }
 
-    @Test("Passwords are the reference's")
+    @Test("Session passwords equal those that Apache's server derives from the same session ids")
     func passwords() {
         func hex(_ id: UInt64) -> String {
             SessionPassword.make(for: SessionID(rawValue: Int64(bitPattern: id)))
@@ -36,7 +37,7 @@ struct SessionTests {
         #expect(hex(.max) == "20f62cb5648dc2d771471c8a2486a9ee")
     }
 
-    @Test("A session moves to the connection that knows its password; the old one is closed")
+    @Test("A session moves to a new connection that presents its password, and the old connection is closed")
     func reattach() throws {
         var server = MachineHarness()
         let (first, session) = try server.connect()
@@ -51,7 +52,7 @@ struct SessionTests {
         #expect(try server.perform(.create("/a", flags: 1), on: second).header.error == .ok)
     }
 
-    @Test("A wrong password gets zeroes, and the connection that holds the session stays")
+    @Test("A wrong session password gets an expired-session response, and the session's connection stays open")
     func wrongPassword() throws {
         var server = MachineHarness()
         let (first, session) = try server.connect()
@@ -68,7 +69,7 @@ struct SessionTests {
         #expect(server.closed[first] == nil)
     }
 
-    @Test("A client that has seen more than this server is closed without an answer")
+    @Test("A client that has seen a higher zxid than the server is closed without a response")
     func clientAhead() throws {
         var server = MachineHarness()
         let id = server.open()
@@ -81,7 +82,7 @@ struct SessionTests {
         #expect(server.closed[id] != nil)
     }
 
-    @Test("A silent session expires once its timeout has passed, and its ephemerals go")
+    @Test("A silent session expires after its timeout, and its ephemeral nodes are deleted")
     func expiry() throws {
         var server = MachineHarness()
         let (client, session) = try server.connect(timeout: 6000)
@@ -103,7 +104,7 @@ struct SessionTests {
         #expect(server.machine.tree.sessions[session.session] == nil)
     }
 
-    @Test("Requests behind a close of their session are refused, and its ephemerals in flight go with it")
+    @Test("Closing a session deletes its uncommitted ephemeral nodes, and requests after the close have no effect")
     func closing() throws {
         var server = MachineHarness()
         let (client, session) = try server.connect()
@@ -118,7 +119,7 @@ struct SessionTests {
         #expect(server.closed[client] == .sessionEnded(session.session))
     }
 
-    @Test("A connection that says nothing is closed after ten seconds")
+    @Test("A connection that sends no connect request is closed after ten seconds")
     func sessionless() throws {
         var server = MachineHarness()
         let id = server.open()
@@ -128,7 +129,7 @@ struct SessionTests {
         #expect(server.closed[id] == .noSessionInTime)
     }
 
-    @Test("Four-letter words are seen on fresh connections only")
+    @Test("A four-letter word is recognised only at the start of a connection, and an unknown word closes it")
     func commands() throws {
         var server = MachineHarness()
         let id = server.open()
@@ -141,7 +142,7 @@ struct SessionTests {
         #expect(server.closed[other] != nil)
     }
 
-    @Test("Sessions found in the tree get a full time-out, owners without a session lose their nodes")
+    @Test("After a restart, sessions get a full timeout, and ephemeral nodes without a session are deleted")
     func restart() throws {
         var server = MachineHarness()
         let (client, session) = try server.connect(timeout: 6000)

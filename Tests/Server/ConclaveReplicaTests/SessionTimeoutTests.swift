@@ -38,7 +38,7 @@ struct SessionTimeoutTests {
     // MARK: New sessions
 
     @Test(
-        "A leader keeps what a learner has negotiated, beyond its own limit",
+        "A leader keeps the session timeout that a learner has negotiated, even above its own maximum",
         arguments: [ServingRole.follower, .observer])
     func learnerNegotiates(_ role: ServingRole) throws {
         var pair = LeaderAndLearner(leader: Self.limit(4_000), learner: Self.limit(15_000))
@@ -49,7 +49,7 @@ struct SessionTimeoutTests {
     }
 
     @Test(
-        "A learner tells what a leader of an earlier release has made of it",
+        "A learner tells the client the lowered session timeout that a leader of an earlier release has logged",
         arguments: [ServingRole.follower, .observer])
     func leaderLowers(_ role: ServingRole) throws {
         var pair = LeaderAndLearner(Self.limit(15_000))
@@ -61,7 +61,7 @@ struct SessionTimeoutTests {
     // MARK: Returning sessions
 
     @Test(
-        "After a restart with other limits a session keeps its timeout",
+        "A session keeps its timeout when the server restarts with another maximum timeout",
         arguments: [ServingRole.standalone, .leader], [(4_000, 15_000), (15_000, 4_000)] as [(Int32, Int32)])
     func restart(_ role: ServingRole, limits: (before: Int32, after: Int32)) throws {
         var old = MachineHarness(ServerOptions(Self.limit(Int64(limits.before))))
@@ -73,7 +73,7 @@ struct SessionTimeoutTests {
     }
 
     @Test(
-        "A learner with other limits tells the client and the leader the session's timeout, also in the next epoch",
+        "A learner with another maximum timeout reports a resumed session's own timeout to client and leader",
         arguments: [ServingRole.follower, .observer], [(4_000, 15_000), (15_000, 4_000)] as [(Int32, Int32)])
     func returning(_ role: ServingRole, limits: (leader: Int32, learner: Int32)) throws {
         var pair = LeaderAndLearner(
@@ -89,7 +89,7 @@ struct SessionTimeoutTests {
         expectEnd(of: session.session, after: limits.leader, at: &pair.leader)
     }
 
-    @Test("A learner that has not heard of a session names no timeout, and serves the client at its next attempt")
+    @Test("A learner that does not yet know a session's timeout closes the client, and serves its next attempt")
     func learnerIsBehind() throws {
         var pair = LeaderAndLearner(leader: Self.limit(4_000), learner: Self.limit(15_000))
         let session = try pair.leader.connect(timeout: 15_000).session
@@ -99,7 +99,7 @@ struct SessionTimeoutTests {
     }
 
     @Test(
-        "A leader keeps the longest timeout that a learner of another kind has told",
+        "A leader keeps the longest session timeout that a learner, such as Apache's, has reported",
         arguments: [[15_000], [15_000, 2_000], [2_000]] as [[Int32]])
     func foreignLearner(_ timeouts: [Int32]) throws {
         var pair = LeaderAndLearner(Self.limit(4_000))
@@ -112,7 +112,7 @@ struct SessionTimeoutTests {
         expectEnd(of: session, after: max(4_000, timeouts[0]), at: &pair.leader)
     }
 
-    @Test("A client that only reads keeps a session that is shorter than a tick of its learner")
+    @Test("A client that only reads keeps its session alive although the timeout is shorter than its learner's tick")
     func longTicks() throws {
         var pair = LeaderAndLearner(leader: Self.limit(1_000), learner: { $0.tickMilliseconds = 5_000 })
         let session = try pair.leader.connect().session
@@ -126,7 +126,7 @@ struct SessionTimeoutTests {
 
     // MARK: Local sessions
 
-    @Test("A local session keeps its timeout when its client comes back, and when it becomes a global one")
+    @Test("A local session keeps its timeout when it is resumed and when it is upgraded to a global session")
     func upgrade() throws {
         var pair = LeaderAndLearner(leader: Self.limit(4_000, local: true), learner: Self.limit(15_000, local: true))
         let session = try pair.connect(timeout: 15_000).session
@@ -136,7 +136,7 @@ struct SessionTimeoutTests {
         expectEnd(of: session.session, after: 15_000, at: &pair.leader)
     }
 
-    @Test("A client that comes back to the leader during its upgrade is told the timeout that is being logged")
+    @Test("A client that reconnects to the leader during its session's upgrade gets the timeout that is being logged")
     func upgradeInFlight() throws {
         var pair = LeaderAndLearner(Self.limit(15_000, local: true))
         let (id, session) = try pair.leader.connect(timeout: 4_000)
@@ -145,7 +145,7 @@ struct SessionTimeoutTests {
         #expect(try told(session, asking: 15_000, at: &pair.leader) == 4_000)
     }
 
-    @Test("If a leader lowers the timeout at an upgrade, the client hears of that before it hears of its node")
+    @Test("If the leader lowers the timeout in an upgrade, the client must reconnect before its create is answered")
     func loweredUpgrade() throws {
         var pair = LeaderAndLearner(Self.limit(15_000, local: true))
         pair.leaderLowersTimeoutsTo = 4_000

@@ -26,7 +26,7 @@ struct SlowDiskTests {
     }
 
     @Test(
-        "A learner whose disk is behind reads nothing from its leader, and goes on when the disk does",
+        "A learner with a full disk backlog stops reading from its leader, and catches up when the disk resumes",
         arguments: [0, 1])
     func learner(observers: Int) throws {
         var (ring, leader) = try Self.ring(observers: observers)
@@ -42,7 +42,7 @@ struct SlowDiskTests {
         #expect(Self.waiting(ring, slow) == most && most < 20 << 10)
         // It shows what it has heard to be committed.
         #expect(ring.shows(40, at: leader) && ring.shows(5, at: slow) && !ring.shows(7, at: slow))
-        // The leader has been silent for it, and is not taken for dead.
+        // The learner has read nothing from its leader meanwhile, but must not conclude that the leader is dead.
         ring.advance(milliseconds: 8_000)
         ring.resumeDisk(slow)
         #expect(!ring.isPaused(slow) && ring.shows(40, at: slow))
@@ -50,7 +50,7 @@ struct SlowDiskTests {
         #expect(ring.isLearning(slow) && ring.role(leader) == .leader)
     }
 
-    @Test("What is committed is shown by servers whose own disks do not have it yet, and answered there")
+    @Test("A server applies and answers a committed write even if its own disk has not stored the write yet")
     func shown() throws {
         var (ring, leader) = try Self.ring()
         let others = [1, 2, 3].filter { $0 != leader }
@@ -73,7 +73,7 @@ struct SlowDiskTests {
         for id in [1, 2, 3] as [ServerID] { #expect(ring.shows(3, at: id)) }
     }
 
-    @Test("Nobody who has seen what a crash has taken from a server's log is served by it before it has that again")
+    @Test("A server that lost a visible write in a crash refuses clients that saw it, until it has caught up")
     func lostEnd() throws {
         var ring = try ReplicaRing(3, apart: false, configure: { $0.readOnlyMode = true })
         ring.advance(milliseconds: 1_000)
@@ -94,7 +94,7 @@ struct SlowDiskTests {
         #expect(try ring.greet(1, .new(lastZxidSeen: seen)).1 != nil)
     }
 
-    @Test("A learner whose disk has stood still for syncLimit serves nobody until it goes on, and then follows again")
+    @Test("A learner whose disk stalls for syncLimit stops serving, and rejoins when the disk resumes")
     func learnerLeaves() throws {
         var (ring, leader) = try Self.ring(observers: 1)
         let client = try Self.client(leader, &ring)
@@ -113,7 +113,7 @@ struct SlowDiskTests {
         #expect(ring.role(4) == .observer && ring.shows(30, at: 4))
     }
 
-    @Test("A leader whose disk is behind proposes nothing more until the disk gets on")
+    @Test("A leader with a full disk backlog proposes no more writes until its disk resumes")
     func leaderWaits() throws {
         var (ring, leader) = try Self.ring()
         let other = try #require([1, 2, 3].first { $0 != leader })
@@ -127,7 +127,7 @@ struct SlowDiskTests {
         #expect(ring.shows(40, at: other) && ring.shows(40, at: leader))
     }
 
-    @Test("A leader whose disk has stood still for syncLimit is replaced, also if it has the highest number")
+    @Test("A leader whose disk stalls for syncLimit is replaced, even if it has the highest server id")
     func leaderLeaves() throws {
         var (ring, leader) = try Self.ring()
         #expect(leader == 3)
@@ -144,7 +144,7 @@ struct SlowDiskTests {
         #expect(ring.role(leader) == .follower && ring.shows(60, at: leader))
     }
 
-    @Test("Who is elected and cannot begin because of its disk makes room for another")
+    @Test("An elected server whose disk is stalled gives way to another leader, and follows when its disk resumes")
     func electedInVain() throws {
         var ring = try ReplicaRing(5, apart: false)
         ring.advance(milliseconds: 1_000)
@@ -163,7 +163,7 @@ struct SlowDiskTests {
         #expect(ring.role(4) == .follower && ring.shows(3, at: 4))
     }
 
-    @Test("A leader without whom there is no quorum stays, however slow its disk is")
+    @Test("A leader that is needed for the quorum stays the leader while its disk is stalled")
     func indispensable() throws {
         var (ring, leader) = try Self.ring()
         let other = try #require([1, 2, 3].first { $0 != leader })

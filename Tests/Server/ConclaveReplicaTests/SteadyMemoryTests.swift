@@ -29,7 +29,9 @@ struct SteadyMemoryTests {
         return counts[1].filter { $0.value >= counts[0][$0.key, default: 0] + 10 }.keys.sorted()
     }
 
-    @Test("Sessions that lock a new key and then close or expire leave nothing behind", arguments: [false, true])
+    @Test(
+        "Sessions that lock a new key and then close or expire leak no memory on the leader or the follower",
+        arguments: [false, true])
     func sessions(expires: Bool) throws {
         var pair = LeaderAndLearner()
         let grown = try growing(&pair) { pair, number in
@@ -49,7 +51,7 @@ struct SteadyMemoryTests {
         #expect(grown.isEmpty)
     }
 
-    @Test("Sessions that the leader refuses leave nothing behind on the follower")
+    @Test("Sessions that the leader refuses leak no memory on the follower")
     func refused() {
         var pair = LeaderAndLearner(leader: { $0.sessionLimit = 0 }, learner: { _ in })
         let grown = growing(&pair) { pair, _ in

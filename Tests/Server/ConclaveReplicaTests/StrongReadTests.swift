@@ -8,7 +8,9 @@ import Testing
 struct StrongReadTests {
     private static let read: [ClientRequest] = [.sync(path: "/"), .exists(path: "/1", watch: false)]
 
-    @Test("A leader that is cut off answers no sync, nor does a minority around it", arguments: [0, 20] as [Int64])
+    @Test(
+        "A leader that has lost its quorum answers no sync, and neither do the learners still connected to it",
+        arguments: [0, 20] as [Int64])
     func cutOff(lease: Int64) throws {
         var (ring, leader, followers) = try ReplicaRing.beating(5, observers: 1) { $0.leaseMilliseconds = lease }
         let servers = [leader, followers[0], 6]
@@ -26,7 +28,9 @@ struct StrongReadTests {
         }
     }
 
-    @Test("While clients ask, the leader answers without a word from anybody", arguments: 0..<12 as Range<Int64>)
+    @Test(
+        "While clients keep syncing, the leader answers a sync from its lease without asking its followers",
+        arguments: 0..<12 as Range<Int64>)
     func lease(phase: Int64) throws {
         var (ring, leader, _) = try ReplicaRing.beating()
         let (client, _) = try ring.greet(leader, .new(timeout: 40_000))
@@ -38,7 +42,7 @@ struct StrongReadTests {
         #expect(try ring.reply(client)?.xid == 2)
     }
 
-    @Test("Followers that give no lease are asked for every sync, at once")
+    @Test("If the followers grant no lease, the leader confirms every sync with them without delay")
     func withoutLease() throws {
         var (ring, leader, _) = try ReplicaRing.beating { if $0.myID != 3 { $0.leaseMilliseconds = 0 } }
         try #require(leader == 3)
@@ -52,7 +56,7 @@ struct StrongReadTests {
     }
 
     @Test(
-        "Nobody else leads before the lease has ended, even if those who gave it have been started again",
+        "No new leader is elected before the old leader's lease has ended, even if its followers have restarted",
         arguments: [false, true])
     func successor(restarts: Bool) throws {
         var (ring, leader, followers) = try ReplicaRing.beating { $0.leaseMilliseconds = 500 }

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test(
-        "The stale pair stops serving when it meets the successor, and a restart does not end that",
+        "Stale members stop serving when they meet a server that continued alone, even across a restart",
         arguments: [false, true])
     mutating func waits(pairStartsFirst: Bool) throws {
         if pairStartsFirst {
@@ -46,7 +46,7 @@ import Testing
         #expect(ring.role(2) == .none && ring.role(3) == .none)
     }
 
-    @Test("Members that give up their stale copies get every write of the successor, and keep their old files")
+    @Test("Stale members that give up their data get every write of the server that continued, and keep their files")
     mutating func givesUp() throws {
         meet(ring.ids)
         try decide(.giveUp, on: 2)
@@ -56,8 +56,7 @@ import Testing
         #expect(ring.disk(3).contents(of: SimulatedDisk.folder + FileName.replaced + "/1/log.100000001") != nil)
     }
 
-    @Test(
-        "Members that have given up their copies neither begin a history nor follow a successor that lists only itself")
+    @Test("Members that gave up their data neither begin a history nor follow a server that lists only itself")
     mutating func noSecondEnsemble() throws {
         try ring.crash(1, voters: [1])
         for id: ServerID in [2, 3] { try decide(.giveUp, on: id) }
@@ -71,7 +70,7 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
-    @Test("Any server of the new history stops the stale members")
+    @Test("A stale member learns that its history was replaced from any member of the new history")
     mutating func inherited() throws {
         try decide(.giveUp, on: 2)
         meet([1, 2])
@@ -81,7 +80,7 @@ import Testing
         #expect(try decisions.history()?.successor != nil)
     }
 
-    @Test("The operator can return to the replaced history by accepting the loss of the successor's writes")
+    @Test("The operator can return to the replaced history by accepting the loss of the new history's writes")
     mutating func returns() throws {
         meet(ring.ids)
         try decide(.giveUp, on: 1)
@@ -89,7 +88,7 @@ import Testing
         #expect(ring.allServe(1...4) && !ring.shows(5, at: 1))
     }
 
-    @Test("A server that is to continue alone does not start while its list has other voters")
+    @Test("A server that is told to continue alone does not start while its server list has other voters")
     mutating func listUnchanged() {
         #expect(throws: StorageError.self) { try decide(.continueAlone, on: 2) }
     }

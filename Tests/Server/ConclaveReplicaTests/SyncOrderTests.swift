@@ -6,7 +6,7 @@ import Testing
 /// Syncs among other requests of one client, wherever it is connected.
 struct SyncOrderTests {
     @Test(
-        "A client's answers come in the order of its requests, syncs among them, also while others write",
+        "A client's syncs and writes are answered in request order on every member, while another client writes",
         arguments: [1, 2, 3, 4] as [ServerID])
     func order(_ server: ServerID) throws {
         var ring = try ReplicaRing(4, apart: false, observers: 1)

@@ -24,7 +24,7 @@ struct ThrottleTests {
 
     // MARK: Connections
 
-    @Test("As many clients connect as there are tokens, which come back with time")
+    @Test("The connection throttle admits one client per token, and refills its tokens over time")
     func tokens() {
         var harness = Self.harness {
             $0.connectionThrottle.tokens = 3
@@ -38,7 +38,7 @@ struct ThrottleTests {
         #expect((1...4).map { _ in Self.admits(&harness) } == [true, true, true, false])
     }
 
-    @Test("With weights a client that comes back takes fewer tokens than one with a new session")
+    @Test("With weighted throttling, resuming a session takes fewer tokens than creating one")
     func weights() throws {
         var harness = Self.harness {
             $0.connectionThrottle.tokens = 2
@@ -54,7 +54,7 @@ struct ThrottleTests {
     }
 
     @Test(
-        "If it is asked for, a rush has clients turned away by chance, until there are tokens for some time",
+        "After a rush, the connection throttle refuses clients at random until its drop chance has decayed",
         arguments: [0.001, 1])
     func chance(decrease: Double) {
         var harness = Self.harness {
@@ -78,7 +78,7 @@ struct ThrottleTests {
 
     // MARK: Requests
 
-    @Test("While enough requests are in progress nobody's are taken, and what has waited too long is refused")
+    @Test("At the limit of requests in progress, a read waits, and fails as throttled if it has waited too long")
     func late() throws {
         var harness = Self.harness {
             $0.backPressure.requestsInProgress = 1
@@ -116,7 +116,7 @@ struct ThrottleTests {
         #expect(reply.header.error == .ok)
     }
 
-    @Test("A connection ends whose request has waited longer than its session may be silent, if that is asked for")
+    @Test("With late requests dropped, a connection is closed if its request waits longer than its session timeout")
     func stale() throws {
         var harness = Self.harness {
             $0.backPressure.requestsInProgress = 1

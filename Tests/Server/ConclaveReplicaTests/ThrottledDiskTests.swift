@@ -24,7 +24,7 @@ import Testing
         return try seconds(&ring) { try $0.welcome(connection) != nil }
     }
 
-    @Test("A write waits for one sync, also if it begins a log file")
+    @Test("A write waits for only one disk sync, even if it begins a new log file")
     func write() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         ring.syncMilliseconds = { _ in 1_000 }
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test(
-        "The first write after the loss of a leader waits for four syncs, or five if the followers have restarted",
+        "The first write after a failover waits for four disk syncs, or five if the followers have restarted",
         arguments: [3, 5], [false, true])
     func failover(servers: Int, restartsFollowers: Bool) throws {
         var (ring, leader, followers) = try ReplicaRing.beating(servers)
@@ -71,7 +71,7 @@ import Testing
         #expect(ring.leader != nil && (ring.leader != leader) == stepsDown)
     }
 
-    @Test("A slow period that is long over does not protect a leader whose disk stalls")
+    @Test("A leader whose disk stalls is replaced within a second, even if all disks were slow long before")
     func fading() throws {
         var (ring, leader, followers) = try ReplicaRing.beating()
         ring.syncMilliseconds = { _ in 1_500 }

@@ -38,7 +38,7 @@ struct TurnBudgetTests {
         return xids
     }
 
-    @Test("Ten clients with expensive reads take turns, and another one's ping is answered at once")
+    @Test("Ten clients with expensive reads take turns, and another client's ping is answered at once")
     mutating func fair() throws {
         let (busy, bystander) = (try clients(10), try clients(1)[0])
         for id in busy { send(Array(repeating: Self.heavy, count: 20), on: id) }
@@ -55,7 +55,7 @@ struct TurnBudgetTests {
         #expect(counts.allSatisfy { $0 == 20 } && harness.paused.isEmpty && harness.machine.nextDeadline > harness.now)
     }
 
-    @Test("Expensive reads behind a write are not answered in one piece, and keep their place between writes")
+    @Test("Expensive reads after a write are spread over several turns, and all replies stay in request order")
     mutating func behindWrite() throws {
         let id = try clients(1)[0]
         send([.create("/a")] + Array(repeating: Self.heavy, count: 20) + [.create("/b")], on: id)
@@ -68,7 +68,7 @@ struct TurnBudgetTests {
         #expect(xids == Array(1...22))
     }
 
-    @Test("A heartbeat passes a write that waits for the disk, and an expensive read behind it")
+    @Test("A heartbeat overtakes a write that waits for the disk and an expensive read after that write")
     mutating func heartbeat() throws {
         let id = try clients(1)[0]
         send([.create("/a"), Self.heavy], on: id)
@@ -76,7 +76,7 @@ struct TurnBudgetTests {
         #expect(try answers(id) == [ReservedXid.heartbeat])
     }
 
-    @Test("A large commit of a standalone server is spread over turns")
+    @Test("A standalone server spreads a large commit over several turns of its loop")
     mutating func largeCommit() throws {
         let id = try clients(1)[0]
         send((0..<400).map { .create(NodePath("/n\($0)")) }, on: id)

@@ -20,7 +20,9 @@ struct UnreadableWriteTests {
         return writer.bytes
     }
 
-    @Test("The follower refuses them itself, and the connection goes on", arguments: writes)
+    @Test(
+        "A follower refuses a malformed write without forwarding it, and the connection stays usable",
+        arguments: writes)
     func refused(operation: OperationCode) throws {
         var pair = LeaderAndLearner()
         let client = try pair.connect().id
@@ -36,7 +38,7 @@ struct UnreadableWriteTests {
         #expect(try pair.perform(.create("/a"), on: client).header.error == .ok)
     }
 
-    @Test("The refusal waits for the answers to earlier writes, and later reads for the refusal")
+    @Test("A follower sends the refusal of a malformed write in request order, between a write and a read")
     func order() throws {
         var pair = LeaderAndLearner()
         let client = try pair.connect().id

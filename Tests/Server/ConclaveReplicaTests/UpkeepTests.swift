@@ -4,7 +4,7 @@ import ConclaveReplica
 import ConclaveWire
 import Testing
 
-/// Snapshots, purges and histories: when they are due, and that no write waits for them.
+/// When snapshots and purges are due, and that writes wait neither for them nor for a follower's log read.
 struct UpkeepTests {
     private var ring: ReplicaRing
     private let leader: ServerID
@@ -29,7 +29,7 @@ struct UpkeepTests {
         }
     }
 
-    @Test("A tree that only grows needs no snapshot; one that is overwritten gets them, and keeps three")
+    @Test("A tree that only grows gets no snapshot, and an overwritten tree gets snapshots, of which three are kept")
     mutating func proportion() throws {
         ring.create(1...30, on: client, at: leader)
         overwrite(8)
@@ -41,7 +41,7 @@ struct UpkeepTests {
         #expect(try ring.files(leader, beginning: "log").count <= 4)
     }
 
-    @Test("Writes go on while snapshots and the history for a follower that is back take their time")
+    @Test("Writes continue while snapshots and the log read for a returning follower are stalled")
     mutating func backgroundJobs() throws {
         let away: ServerID = leader == 1 ? 2 : 1
         ring.cut(away)

@@ -33,7 +33,7 @@ struct WriteBacklogTests {
     }
 
     @Test(
-        "While disks stand still, long writes are taken up to a limit; afterwards all are answered in order",
+        "While disks are stalled, large writes are accepted up to a byte limit, and later all are answered in order",
         arguments: [ServingRole.leader, .follower, .observer])
     mutating func stalledDisks(role: ServingRole) throws {
         let id = try #require(Self.servers.first { ring.role($0) == role })
@@ -50,7 +50,7 @@ struct WriteBacklogTests {
     enum Limit: CaseIterable { case requests, bytes, throttle }
 
     @Test(
-        "Pings pass the writes that any limit holds back, and each is answered once",
+        "Pings overtake writes that any back-pressure limit holds back, and each ping is answered once",
         arguments: Limit.allCases, [ServingRole.leader, .follower])
     mutating func pings(limit: Limit, role: ServingRole) throws {
         ring = try ReplicaRing(
@@ -79,7 +79,7 @@ struct WriteBacklogTests {
         #expect(try answered(light) == Array(1...8))
     }
 
-    @Test("The scanner finds each ping once, wherever the input is cut", arguments: 1...40)
+    @Test("The ping scanner finds each ping exactly once, however the input is split", arguments: 1...40)
     func scanner(pieceBytes: Int) throws {
         var (writer, input, scanner) = (ByteWriter(), FrameDecoder(), PingScanner())
         for xid: Int32 in 1...5 {
@@ -121,7 +121,7 @@ struct WriteBacklogTests {
         #expect(server.paused.contains(client))
     }
 
-    @Test("A client that comes back on a new connection does not get the limit again")
+    @Test("A client that reconnects while its writes are waiting does not get a fresh write backlog allowance")
     mutating func reconnection() throws {
         let id = try #require(Self.servers.first { ring.role($0) == .leader })
         let (first, created) = try ring.greet(id, .new())
@@ -136,7 +136,7 @@ struct WriteBacklogTests {
         #expect(waiting(at: id).writes == 11)
     }
 
-    @Test("Writes that a leader never commits count no more when it has a new role")
+    @Test("Writes that a deposed leader never committed no longer count towards its backlog once it follows")
     mutating func lostLeadership() throws {
         let id = try #require(Self.servers.first { ring.role($0) == .leader })
         let (client, _) = try ring.greet(id, .new())
@@ -151,7 +151,7 @@ struct WriteBacklogTests {
         #expect(ring.role(id) == .follower && waiting(at: id) == (0, 0))
     }
 
-    @Test("Refusals do not pile up behind a write that waits for the disk")
+    @Test("Refused requests that wait behind a write count towards the limit of outstanding requests")
     func refusals() throws {
         var options = ServerOptions()
         (options.backPressure.outstandingLimit, options.sizes) = (10, SizeLimits(requestBytes: 100))

@@ -7,9 +7,9 @@ import Testing
 @testable import ConclaveServer
 
 /// Where a server listens.
-@Suite("Addresses", .live)
+@Suite("Listening addresses", .live)
 struct AddressTests {
-    @Test("Told to listen at a name, a server is found at every address that the name has")
+    @Test("A server that listens on a host name accepts connections at every address of that name")
     func name() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-address")
         defer { directory.remove() }
@@ -29,7 +29,7 @@ struct AddressTests {
         await server.stop()
     }
 
-    @Test("An address that is not there is told from a port that is in use")
+    @Test("A failure to listen distinguishes an address that the machine lacks from a port that is in use")
     func missing() throws {
         func failure(_ host: String, _ port: Int) -> ZooKeeperError? {
             var configuration = ServerConfiguration(dataDirectory: "/nowhere", clientPort: port)
@@ -38,7 +38,7 @@ struct AddressTests {
         }
         // Reserved for documentation: no machine has it.
         #expect(failure("192.0.2.1", 0)?.isAddressMissing == true)
-        // Nobody has to be asked to know that this one leads nowhere.
+        // An empty host name fails without a name lookup.
         #expect(failure("", 0)?.isAddressMissing == true)
         let me = EnsembleMember(
             id: ServerID(rawValue: 1), addresses: [.init(host: "192.0.2.1", quorumPort: 2888, electionPort: 3888)])
@@ -53,7 +53,7 @@ struct AddressTests {
     }
 
     @Test(
-        "A server whose names lead to one address listens there once",
+        "A member whose host names resolve to the same address listens there only once",
         arguments: [["127.0.0.1", "localhost"], ["0.0.0.0", "localhost"]])
     func sameAddress(hosts: [String]) throws {
         let ports = try (0..<2).map { _ in try ReservedPort() }
@@ -73,7 +73,7 @@ struct AddressTests {
         #expect(found.contains { $0.isAny } == hosts.contains("0.0.0.0"))
     }
 
-    @Test("A server is told when its own name leads to where other machines cannot find it")
+    @Test("A member warns if its own host name resolves only to a loopback address")
     func ownNameAtLoopback() throws {
         func warnings(_ hosts: [String], _ addresses: [SocketAddress]) throws -> [String] {
             let members = hosts.enumerated().map { number, host in
@@ -92,7 +92,7 @@ struct AddressTests {
         #expect(try warnings(["localhost", "zk2"], [near]) == [])
     }
 
-    @Test("A member of an ensemble waits for its own address, a server that stands alone does not")
+    @Test("An ensemble member retries its start while its address is missing, and a standalone server does not")
     func patience() async throws {
         var configuration = ServerConfiguration(dataDirectory: "/nowhere", clientPort: 0)
         configuration.clientAddress = "192.0.2.1"

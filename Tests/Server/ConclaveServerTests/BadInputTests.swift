@@ -6,7 +6,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// Whatever comes, it gets what the protocol says, and the other clients go on undisturbed.
+/// Malformed input gets the reply that the protocol prescribes, and does not disturb other clients.
 @Suite(.live) struct BadInputTests {
     private func withServer(_ body: (ZooKeeperServer, RawClient) async throws -> Void) async throws {
         let server = try await ZooKeeperServer.startTemporary()
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test(
-        "Lengths that no request has, and frames too short for a header, end the connection",
+        "A frame with an impossible length, or too short for a header, closes the connection without a reply",
         arguments: [
             [0xFF, 0xFF, 0xFF, 0xFF], [0x80, 0, 0, 0], [0x10, 0x00, 0x00, 0x01], [0x7F, 0xFF, 0xFF, 0xFF],
             [0, 0, 0, 3, 1, 2, 3], [0, 0, 0, 0],
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test("An unknown operation is answered and then closed")
+    @Test("An unknown operation gets an unimplemented error, and then the connection is closed")
     func unknownOperation() async throws {
         try await withServer { server, _ in
             let client = try RawClient.connected(port: server.port)
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test("Bodies cut at every length are marshalling errors, and the connection goes on")
+    @Test("A request body truncated at any length gets a marshalling error, and the connection stays usable")
     func cutBodies() async throws {
         try await withServer { server, _ in
             let client = try RawClient.connected(port: server.port)
@@ -91,7 +91,7 @@ import Testing
         }
     }
 
-    @Test("Paths that are none are refused")
+    @Test("Writes to invalid paths are refused with an error")
     func badPaths() async throws {
         try await withServer { server, _ in
             let client = try RawClient.connected(port: server.port)
@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    @Test("Random bytes never disturb anybody", arguments: 0..<8 as Range<UInt64>)
+    @Test("Connections that send random bytes do not disturb another client", arguments: 0..<8 as Range<UInt64>)
     func garbage(seed: UInt64) async throws {
         try await withServer { server, _ in
             var random = SeededRandom(seed: seed)
@@ -128,7 +128,7 @@ import Testing
         }
     }
 
-    @Test("A client that asks for much and reads nothing is held back; the others are served")
+    @Test("A client that reads none of its large replies uses bounded memory, and other clients are still served")
     func neverReads() async {
         // The memory is measured in a process that runs no other test. Swift Testing blocks a thread until it ends.
         _ = await withTaskExecutorPreference(OwnThread()) {
@@ -156,7 +156,7 @@ import Testing
         }
     }
 
-    @Test("A thousand connections opened and dropped leave nothing behind")
+    @Test("A thousand connections that are opened and dropped all disappear from the server's connection count")
     func openedAndDropped() async throws {
         try await withServer { server, bystander in
             for round in 0..<1000 {
@@ -174,7 +174,7 @@ import Testing
         }
     }
 
-    @Test("More connections from one address than allowed are closed; the allowed ones go on")
+    @Test("A connection beyond the limit per address is closed, and the earlier connections keep working")
     func connectionsPerAddress() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }

@@ -24,7 +24,7 @@ struct ConfigurationInitialiserTests {
         properties.map { "\($0): \(configuration[keyPath: $0])" }
     }
 
-    @Test("The short forms are understood, and the complete one has the same defaults")
+    @Test("The short and the complete initialiser of a server configuration have the same defaults")
     func defaults() {
         let short = ServerConfiguration(dataDirectory: "/d")
         #expect(ServerConfiguration(dataDirectory: "/d", clientPort: 7).clientPort == 7)
@@ -34,7 +34,7 @@ struct ConfigurationInitialiserTests {
         #expect(values(short) == values(complete))
     }
 
-    @Test("The complete form sets every property")
+    @Test("The complete initialiser of a server configuration sets every property from its own argument")
     func complete() {
         let chosen = ServerConfiguration(
             dataDirectory: "/d", separateLogDirectory: "102", clientPort: 103, clientAddress: "104", listenBacklog: 105,

@@ -20,7 +20,7 @@ struct ConfigurationTests {
     private let base = "dataDir=/d\nclientPort=2181\n"
 
     @Test(
-        "Whoever names a key of snapshots or purges gets Apache's rule, also with Apache's default",
+        "Setting a snapshot threshold or a purge interval selects Apache's behaviour, even with the default value",
         arguments: [
             ("", true, true), ("snapCount=100000", false, true), ("snapSizeLimitInKb=4194304", false, true),
             ("autopurge.purgeInterval=0", true, false), ("autopurge.snapRetainCount=5", true, true),
@@ -31,7 +31,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "A purge interval takes Apache's units in either case, and milliseconds never round down to never",
+        "A purge interval accepts Apache's units in upper or lower case, and milliseconds round up to a second",
         arguments: [
             ("2", 7200), ("2d", 172_800), ("2D", 172_800), ("2H", 7200), ("30m", 1800), ("30M", 1800), ("+5S", 5),
             ("500ms", 1), ("2000MS", 2), ("2001ms", 3), ("0ms", 0), ("-5ms", 0),
@@ -43,7 +43,7 @@ struct ConfigurationTests {
 
     // MARK: Syntax
 
-    @Test("Keys end at a colon, an equals sign or a blank, whichever comes first")
+    @Test("A key in a properties file ends at the first colon, equals sign or blank")
     func separators() throws {
         let properties = try Properties(text: "a=1\nb : 2\nc 3\nd\t=\t4 \n  e  =  = 5\nf\n g:h=i")
         #expect(properties.entries.map(\.key) == ["a", "b", "c", "d", "e", "f", "g"])
@@ -51,7 +51,7 @@ struct ConfigurationTests {
         #expect(properties.entries.map(\.line) == [1, 2, 3, 4, 5, 6, 7])
     }
 
-    @Test("Comments and empty lines are skipped, and a comment is not continued")
+    @Test("Comments and empty lines in a properties file are skipped, and a backslash does not continue a comment")
     func comments() throws {
         let properties = try Properties(text: "# one \\\na=1\n  ! two\n\n \t\nb=2 # not a comment\r\nc=3\r# four\r\n")
         #expect(properties.entries.map(\.key) == ["a", "b", "c"])
@@ -59,14 +59,14 @@ struct ConfigurationTests {
         #expect(properties.entries.map(\.line) == [2, 6, 7])
     }
 
-    @Test("A backslash at the end of a line continues it, two are one of them")
+    @Test("A trailing backslash continues a line of a properties file, and a double backslash is a literal one")
     func continuation() throws {
         let properties = try Properties(text: "a = one, \\\n     two, \\\r\n\tthree\nb=x\\\\\nc=y\\")
         #expect(properties.entries.map(\.value) == ["one, two, three", "x\\", "y"])
         #expect(properties.entries.map(\.line) == [1, 4, 5])
     }
 
-    @Test("Escapes stand for characters, in keys as well")
+    @Test("Escapes in keys and values are decoded, and a malformed Unicode escape is a syntax error")
     func escapes() throws {
         let properties = try Properties(text: #"a\ b\=c = \u00e9\t\\x\z \uD83D\uDE00"# + "\n")
         #expect(properties.entries.map(\.key) == ["a b=c"])
@@ -77,7 +77,7 @@ struct ConfigurationTests {
         #expect(message("\n\na=\\u1")?.hasPrefix("zoo.cfg:3: ") == true)
     }
 
-    @Test("Files are UTF-8 or UTF-16, or ISO 8859-1 where they are neither")
+    @Test("A properties file is read as UTF-8 or UTF-16, and as ISO 8859-1 if it is neither")
     func encodings() throws {
         for text in ["dataDir=/d\u{e9}\n", "\u{FEFF}dataDir=/d\u{e9}\r\n"] {
             for isLittleEndian in [true, false] {
@@ -99,7 +99,7 @@ struct ConfigurationTests {
 
     // MARK: Keys
 
-    @Test("Defaults are Apache's, save that the server listens on loopback")
+    @Test("A minimal configuration gets the expected defaults, and listens only on loopback")
     func defaults() throws {
         let (configuration, warnings) = try parse(base)
         #expect(warnings.isEmpty)
@@ -115,7 +115,7 @@ struct ConfigurationTests {
         #expect(configuration.fourLetterWords.allows("srvr") && !configuration.fourLetterWords.allows("ruok"))
     }
 
-    @Test("Every key sets its property")
+    @Test("Each key in a standalone server's configuration file sets its property")
     func everyKey() throws {
         let (configuration, warnings) = try parse(
             """
@@ -187,14 +187,14 @@ struct ConfigurationTests {
         #expect(configuration.fourLetterWords == .only(["stat", "ruok"]))
     }
 
-    @Test("Settings that give up a guarantee are said aloud")
+    @Test("The settings forceSync=no and skipACL=yes take effect, and each causes a warning")
     func dangerousSettings() throws {
         let (configuration, warnings) = try parse(base + "forceSync=no\nskipACL=yes\n4lw.commands.whitelist=*")
         #expect(!configuration.forceSync && configuration.skipsACL && configuration.fourLetterWords == .all)
         #expect(warnings.count == 2 && warnings[0].hasPrefix("zoo.cfg:3: forceSync=no"))
     }
 
-    @Test("Unknown keys are warnings with their line, and with the key that was probably meant")
+    @Test("Unknown, unsupported and repeated keys cause warnings with their line, and typos get a suggestion")
     func unknownKeys() throws {
         let (_, warnings) = try parse(base + "tickTme=1\nsomething.else=2\nadmin.httpVersion=11\nclientPort=2182")
         #expect(warnings.count == 4)
@@ -205,7 +205,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "Bad values are refused with file, line, key, value and what is allowed",
+        "An invalid value is refused with its file, line, key and value, and with the allowed values",
         arguments: [
             ("tickTime=0", "from 1"), ("tickTime=abc", "whole number"), ("tickTime=99999999999", "whole number"),
             ("clientPort=65536", "from 0 to 65535"),
@@ -227,7 +227,7 @@ struct ConfigurationTests {
         #expect(text.contains(allowed), "\(text)")
     }
 
-    @Test("What is missing is named")
+    @Test("A missing dataDir or clientPort, or a minimum session timeout above the maximum, is refused by name")
     func missing() {
         #expect(message("clientPort=1")?.contains("dataDir is missing") == true)
         #expect(message("dataDir=/d")?.contains("clientPort is missing") == true)
@@ -235,7 +235,7 @@ struct ConfigurationTests {
         #expect(message(base + "minSessionTimeout=70000")?.hasPrefix("zoo.cfg:3: ") == true)
     }
 
-    @Test("The super user's digest shows up in no message and no description")
+    @Test("The super user's digest appears in no warning and no description of the configuration")
     func secret() throws {
         let (configuration, _) = try parse(base + "DigestAuthenticationProvider.superDigest=super:geheim")
         var dumped = ""
@@ -248,7 +248,7 @@ struct ConfigurationTests {
 
     // MARK: Server list and short form
 
-    @Test("A list with a single voter is accepted and may give the client's address")
+    @Test("A server list with a single voter is accepted, and may supply the client address and port")
     func singleVoter() throws {
         let text = "dataDir=/d\nserver.1=[2001:db8::1]:2888:3888:PARTICIPANT;[::]:2182\ninitLimit=5"
         let (configuration, warnings) = try parse(text)
@@ -270,7 +270,7 @@ struct ConfigurationTests {
         #expect(named.warnings.map { $0.contains("contradicts clientPortAddress=a") } == [true])
     }
 
-    @Test("The short form gives port, directory, tick and connections")
+    @Test("Command-line arguments can give the port, data directory, tick and connection limit instead of a file")
     func shortForm() throws {
         let configuration = try ServerConfiguration.parse(arguments: ["2183", "/d", "500", "9"])
         #expect(configuration.clientPort == 2183 && configuration.dataDirectory == "/d")

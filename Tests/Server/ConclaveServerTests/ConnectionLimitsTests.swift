@@ -7,7 +7,7 @@ import Testing
 struct ConnectionLimitsTests {
     private let now = Instant(milliseconds: 1_000)
 
-    @Test("An address gets so many connections, and another when one has closed")
+    @Test("A connection beyond maxClientCnxns is refused, and its address is admitted again after one has closed")
     func perAddress() {
         var limits = ConnectionLimits()
         let verdicts = ["a", "a", "b", "a"].map { limits.accept(from: $0, open: 0, (2, 0), now: now) }
@@ -17,7 +17,7 @@ struct ConnectionLimitsTests {
         #expect(limits.accept(from: "a", open: 0, (2, 0), now: now) == .admitted)
     }
 
-    @Test("Refusals at the server's limit are counted, and logged every ten seconds")
+    @Test("Connections refused at maxCnxns are counted, and logged at most every ten seconds")
     func total() {
         var limits = ConnectionLimits()
         #expect(limits.accept(from: "a", open: 4, (0, 5), now: now) == .admitted)
@@ -28,7 +28,7 @@ struct ConnectionLimitsTests {
         #expect(later == .refused(line: line))
     }
 
-    @Test("A client that has seen a higher zxid shows in the usual log, now and then")
+    @Test("Closing a client that has seen a higher zxid is logged at info level at most every ten seconds")
     func clientIsAhead() {
         var limits = ConnectionLimits()
         let ahead = DropReason.clientIsAhead(client: Zxid(rawValue: 9), server: .zero)

@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveServer
 
 /// Files as other editors save them and as people type them.
-@Suite("Files from elsewhere")
+@Suite("Encodings and typing mistakes in configuration files")
 struct EditorTests {
     private let lines = ["# A server", "dataDir=/d", "clientPort=2190", "tickTime=500"]
 
@@ -27,7 +27,7 @@ struct EditorTests {
         text.utf16.flatMap { swapped ? [UInt8($0 >> 8), UInt8($0 & 0xFF)] : [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
     }
 
-    @Test("Every encoding and every end of line gives the same configuration")
+    @Test("A configuration file parses the same in every encoding and with every line ending")
     func encodings() throws {
         for end in ["\n", "\r\n", "\r", "  \n \t\n", "\u{0C}\n"] {
             for last in ["", end] {
@@ -46,7 +46,7 @@ struct EditorTests {
         }
     }
 
-    @Test("Quotes, comments and odd blanks around a value are left out, and said")
+    @Test("Quotes, trailing comments and unusual blanks around a value are removed with a warning")
     func wrapped() throws {
         for value in [
             "\"500\"", "'500'", "500 # half a second", "500\t#", "\"500\" # half a second", "\u{A0}500\u{A0}",
@@ -65,7 +65,7 @@ struct EditorTests {
         }
     }
 
-    @Test("Where a key is missing, the line that was meant as it is named")
+    @Test("The error for a missing key names the line that misspells the key, or says that the file has no keys")
     func almost() {
         for (key, shown) in [
             ("DATADIR", "DATADIR"), ("datadir", "datadir"), ("data_dir", "data_dir"),
@@ -81,7 +81,7 @@ struct EditorTests {
         #expect(message("<configuration>\n<property/>")?.contains("no line of the file has a key") == true)
     }
 
-    @Test("Folders that Apache's server has made of such lines are used, with the data in them")
+    @Test("If Apache's server has read dataDir differently and created that folder, the existing folder is used")
     func folders() throws {
         let directory = try TemporaryDirectory(prefix: "conclave-editor")
         defer { directory.remove() }
@@ -103,7 +103,7 @@ struct EditorTests {
         }
     }
 
-    @Test("The number of a server can have been written by such an editor too")
+    @Test("A myid or zoo.cfg file in UTF-16 or with a byte order mark is read, and survives a reconfiguration")
     func number() throws {
         let directory = try TemporaryDirectory(prefix: "conclave-editor")
         defer { directory.remove() }
@@ -127,7 +127,7 @@ struct EditorTests {
         #expect(try ServerConfiguration.load(file: files.main).configuration.ensemble?.configuration.members.count == 3)
     }
 
-    @Test("Clients of other machines are thought of where a file does not say an address")
+    @Test("Loading a file without a client address warns that clients of other machines cannot connect")
     func loopback() throws {
         let directory = try TemporaryDirectory(prefix: "conclave-editor")
         defer { directory.remove() }

@@ -44,7 +44,7 @@ struct EnsembleFileTests {
 
     // MARK: Reading
 
-    @Test("The file myid says which server this is")
+    @Test("A member reads its id from myid, and refuses an id that is missing, malformed or not in the list")
     func identity() throws {
         defer { directory.remove() }
         try write(base + list, "zoo.cfg")
@@ -67,7 +67,7 @@ struct EnsembleFileTests {
         #expect(try load().configuration.ensemble == nil)
     }
 
-    @Test("A list of its own has the version that its name ends in")
+    @Test("A dynamic configuration file gets its version from the suffix of its name")
     func dynamicFile() throws {
         defer { directory.remove() }
         try write(base + "dynamicConfigFile=\(path("zoo.cfg.dynamic.1000000ab"))", "zoo.cfg")
@@ -84,7 +84,7 @@ struct EnsembleFileTests {
         #expect(try load().configuration.ensemble?.configuration.version == 0)
     }
 
-    @Test("Two places for the list, other keys and a version inside are refused with file and line")
+    @Test("Servers in both files, or a foreign key or version in the dynamic file, are refused with file and line")
     func dynamicFileErrors() throws {
         defer { directory.remove() }
         let naming = base + "dynamicConfigFile=\(path("zoo.cfg.dynamic"))\n"
@@ -109,7 +109,7 @@ struct EnsembleFileTests {
                 == true)
     }
 
-    @Test("A list of its own with a single voter is one of a server that stands alone")
+    @Test("A dynamic configuration file with a single voter configures a standalone server")
     func dynamicFileAlone() throws {
         defer { directory.remove() }
         try write("dataDir=\(directory.path)\ndynamicConfigFile=\(path("zoo.cfg.dynamic"))\n", "zoo.cfg")
@@ -119,7 +119,7 @@ struct EnsembleFileTests {
         #expect(configuration.clientPort == 2190 && configuration.clientAddress == "10.0.0.1")
     }
 
-    @Test("A change that was under way is known after a restart, as long as it is newer than the list")
+    @Test("A pending reconfiguration is loaded after a restart only if it is newer than the active server list")
     func pending() throws {
         defer { directory.remove() }
         let changed = try ensemble(list + "server.3=localhost:8:9\nversion=200000000")
@@ -144,7 +144,7 @@ struct EnsembleFileTests {
 
     // MARK: Writing
 
-    @Test("A committed change moves the list out of the main file, whose other lines stay as they are")
+    @Test("A committed reconfiguration moves the server list out of zoo.cfg, and keeps all other lines")
     func activate() throws {
         defer { directory.remove() }
         let original =
@@ -177,7 +177,7 @@ struct EnsembleFileTests {
         #expect(names == ["myid", "zoo.cfg", "zoo.cfg.bak", "zoo.cfg.dynamic.100000000"])
     }
 
-    @Test("The client port leaves the main file when the list says it, and nothing else that begins like it")
+    @Test("A reconfiguration removes clientPort and its address from zoo.cfg, but keeps clientPortListenBacklog")
     func clientPort() throws {
         defer { directory.remove() }
         let lines = "clientPortListenBacklog=7\ntickTime=2000\n"
@@ -195,7 +195,7 @@ struct EnsembleFileTests {
         #expect(configuration.listenBacklog == 7)
     }
 
-    @Test("Changes follow one another; a proposal that is newer than what is activated stays")
+    @Test("Activating a server list keeps a newer pending list, and activating a list twice is harmless")
     func changes() throws {
         defer { directory.remove() }
         try write(base + list, "zoo.cfg")
@@ -215,7 +215,7 @@ struct EnsembleFileTests {
         #expect(lines.count == 5 && lines.count { $0.hasPrefix("dynamicConfigFile=") } == 1)
     }
 
-    @Test("A link to the main file stays one; the list and the change lie beside the link")
+    @Test("A reconfiguration keeps a symbolic link to zoo.cfg, and writes the dynamic file beside the link")
     func link() throws {
         defer { directory.remove() }
         try FileManager.default.createDirectory(atPath: path("real"), withIntermediateDirectories: false)
@@ -229,7 +229,7 @@ struct EnsembleFileTests {
         #expect(try load().configuration.ensemble?.configuration == changed)
     }
 
-    @Test("Names with blanks, backslashes and other letters survive")
+    @Test("A reconfiguration works with a file name that has blanks, backslashes and non-ASCII characters")
     func oddNames() throws {
         defer { directory.remove() }
         let name = " h\u{e4}us\\er \u{1F600}=:#.cfg"
@@ -241,7 +241,7 @@ struct EnsembleFileTests {
         #expect(try ServerConfiguration.load(file: path(name)).configuration.ensemble?.configuration == changed)
     }
 
-    @Test("What cannot be written is an error of storage, and what was valid stays valid")
+    @Test("A dynamic file that cannot be written causes a storage error, and zoo.cfg stays unchanged")
     func cannotWrite() throws {
         defer { directory.remove() }
         try write(base + list, "zoo.cfg")
@@ -261,7 +261,7 @@ struct EnsembleFileTests {
         }
     }
 
-    @Test("Files that are too long, or no files, are refused")
+    @Test("A configuration file that is too large, is missing or is a directory is refused")
     func hostile() throws {
         defer { directory.remove() }
         try write(String(repeating: "#\n", count: 600_000), "zoo.cfg")

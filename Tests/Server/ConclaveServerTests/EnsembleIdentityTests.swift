@@ -25,7 +25,7 @@ struct EnsembleIdentityTests {
         }
     }
 
-    @Test("The client's port and address come from the list, from clientPort, or from both if they agree")
+    @Test("A member's client port and address come from the server list, from clientPort, or from both if they agree")
     func clientAddress() throws {
         var listed = try configuration("", first: ";2181")
         #expect(try listed.identify(as: ServerID(rawValue: 1)).isEmpty)
@@ -43,7 +43,7 @@ struct EnsembleIdentityTests {
         #expect(both.clientPort == 2181 && both.clientAddress == "10.0.0.1")
     }
 
-    @Test("Contradictions name the line of the list")
+    @Test("A client port that contradicts the server list is an error, and a different address is a warning")
     func contradictions() throws {
         let port = try configuration("clientPort=2182", first: ";2181")
         #expect(
@@ -56,14 +56,14 @@ struct EnsembleIdentityTests {
         #expect(host.clientAddress == "zk.example")
     }
 
-    @Test("A server without a client port serves no clients, and says so")
+    @Test("A member without a client port serves no clients, and warns about that")
     func noClients() throws {
         var silent = try configuration("")
         #expect(try silent.identify(as: ServerID(rawValue: 3)) == ["server.3 has no clientPort: it serves no clients"])
         #expect(silent.ensemble?.servesClients == false)
     }
 
-    @Test("Listening on loopback only is said when other servers are elsewhere")
+    @Test("A member whose client port is on loopback warns about that, unless its own host is localhost")
     func loopback() throws {
         var remote = try configuration("clientPort=2181")
         let warnings = try remote.identify(as: ServerID(rawValue: 1))
@@ -72,7 +72,7 @@ struct EnsembleIdentityTests {
         #expect(try local.identify(as: ServerID(rawValue: 3)).isEmpty)
     }
 
-    @Test("The role in the list counts, another one in peerType is said")
+    @Test("A member's role in the server list overrides a different peerType, with a warning")
     func roles() throws {
         var observer = try configuration("clientPort=1\nclientPortAddress=::\npeerType=participant")
         let warnings = try observer.identify(as: ServerID(rawValue: 2))
@@ -82,7 +82,7 @@ struct EnsembleIdentityTests {
         #expect(observer.ensemble?.me?.role == .observer)
     }
 
-    @Test("Servers that are not listed, and ids too large for nodes with a time to live, are refused")
+    @Test("A server id is refused if it is not listed, or if it exceeds 254 while extended types are enabled")
     func refused() throws {
         let plain = try configuration("clientPort=1\nclientPortAddress=::")
         #expect(message(plain, 4) == "this is server 4, but only these are listed: 1, 2, 3, 255, 300")
@@ -92,14 +92,14 @@ struct EnsembleIdentityTests {
         #expect(message(extended, 1) == nil)
     }
 
-    @Test("A server that stands alone is nobody")
+    @Test("A standalone server needs no server id, and ignores one without a warning")
     func alone() throws {
         var alone = ServerConfiguration(dataDirectory: "/d")
         #expect(try alone.identify(as: ServerID(rawValue: 1)).isEmpty)
         #expect(try alone.identify().isEmpty)
     }
 
-    @Test("Settings made in a program need no file")
+    @Test("A member that is configured in code takes its id and client port from its settings, without a myid file")
     func program() throws {
         let member = EnsembleMember(
             id: ServerID(rawValue: 7), addresses: [.init(host: "127.0.0.1", quorumPort: 1, electionPort: 2)],
@@ -118,7 +118,7 @@ struct EnsembleIdentityTests {
         #expect(try named.identify().isEmpty && named.clientPort == 3)
     }
 
-    @Test("A server that cannot tell which member it is does not start")
+    @Test("A member without a myid file does not start, and the error names the file")
     func start() async throws {
         do {
             _ = try await ZooKeeperServer.start(try configuration("clientPort=0"))

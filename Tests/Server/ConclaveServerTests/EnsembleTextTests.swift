@@ -24,7 +24,7 @@ struct EnsembleTextTests {
 
     // MARK: Settings
 
-    @Test("Defaults are Apache's")
+    @Test("The ensemble settings have Apache's defaults")
     func defaults() throws {
         let (configuration, warnings) = try parse(base + three)
         #expect(warnings.isEmpty)
@@ -51,7 +51,7 @@ struct EnsembleTextTests {
         #expect(!settings.multipleAddressesEnabled && settings.files == nil && settings.servesClients)
     }
 
-    @Test("Every key of ensembles sets its property, with and without the prefix of Java's properties")
+    @Test("Each ensemble key sets its property, with or without the zookeeper prefix of Java properties")
     func everyKey() throws {
         let keys = [
             "peerType=OBSERVER", "standaloneEnabled=false", "reconfigEnabled=true", "leaderServes=no",
@@ -92,7 +92,7 @@ struct EnsembleTextTests {
     }
 
     @Test(
-        "What Apache's server of an ensemble has and this one has not is said with file, line and reason",
+        "An ensemble key that is unsupported, misspelt or has an ignored value warns with file, line and reason",
         arguments: [
             ("syncEnabled=false", "keep logs"), ("observerMaster.sizeLimit=13", "from their logs"),
             ("observer.reconnectDelayMs=11", "do not wait"),
@@ -115,13 +115,13 @@ struct EnsembleTextTests {
             "\(warnings)")
     }
 
-    @Test("Of these the values that mean what this server does are passed over in silence")
+    @Test("An unsupported ensemble key causes no warning if its value matches what Conclave does anyway")
     func harmless() throws {
         let keys = "syncEnabled=true\nobserver.reconnectDelayMs=0\nobserverMasterPort=-1\n"
         #expect(try parse(base + three + keys + "multiAddress.reachabilityCheckEnabled=false").warnings == [])
     }
 
-    @Test("The settings become the options of the machines")
+    @Test("The ensemble settings are converted into the options of the consensus state machines")
     func options() throws {
         let keys =
             "connectToLearnerMasterLimit=7\ncommitLogCount=800\nreconfigEnabled=true\ntickTime=100\n"
@@ -138,7 +138,7 @@ struct EnsembleTextTests {
         #expect(options.maximumWaitForEpochMilliseconds == 80)
     }
 
-    @Test("A server that stands alone is bothered by none of these keys")
+    @Test("A standalone server accepts ensemble keys even with invalid values, and at most warns about them")
     func alone() throws {
         let keys =
             "initLimit=10\nsyncLimit=5\ncnxTimeout=never\npeerType=chief\nsnapshotSizeFactor=x\nreconfigEnabled=false\n"
@@ -155,7 +155,7 @@ struct EnsembleTextTests {
     }
 
     @Test(
-        "Bad values are refused with file, line, key, value and what is allowed",
+        "An invalid ensemble value is refused with its file, line, key and value, and with the allowed values",
         arguments: [
             ("initLimit=0", "from 1"), ("syncLimit=x", "ticks"), ("peerType=chief", "participant or observer"),
             ("electionAlg=2", "must be 3"), ("standaloneEnabled=maybe", "true or false"),
@@ -173,7 +173,7 @@ struct EnsembleTextTests {
         #expect(text.contains(allowed), "\(text)")
     }
 
-    @Test("What an ensemble needs is named when it is missing")
+    @Test("An ensemble configuration without initLimit, syncLimit or dataDir is refused, and the key is named")
     func missing() {
         let head = "dataDir=/d\nclientPort=1\n" + three
         #expect(message(head)?.contains("initLimit is missing") == true)
@@ -184,7 +184,7 @@ struct EnsembleTextTests {
 
     // MARK: Lists
 
-    @Test("One voter makes an ensemble only if it may not stand alone; observers alone make none")
+    @Test("A single voter forms an ensemble only with standaloneEnabled=false, and observers alone are refused")
     func kinds() throws {
         let single = base + "server.1=a:2888:3888\n"
         #expect(try parse(single).configuration.ensemble == nil)
@@ -209,7 +209,7 @@ struct EnsembleTextTests {
         #expect(settings.configuration.text.hasSuffix("group.1=1:2:3\nweight.1=0\nweight.2=1\nweight.3=5\nversion=0"))
     }
 
-    @Test("What is odd about a list is said, with the line")
+    @Test("Questionable ensemble settings, such as an even number of voters or a shared address, cause warnings")
     func oddLists() throws {
         let two = "server.1=a:1:2\nserver.2=b:1:2\n"
         #expect(
@@ -231,7 +231,7 @@ struct EnsembleTextTests {
         #expect(upgrading.map { $0.contains("without localSessionsEnabled") } == [true])
     }
 
-    @Test("Several addresses of a server need the key that allows them")
+    @Test("A server with several addresses needs multiAddress.enabled, and then listens on all of them")
     func severalAddresses() throws {
         let line = "server.4=[::1]:1:2:observer|b:3:4:observer;5\n"
         #expect(message(base + three + line)?.hasPrefix("zoo.cfg:8: server.4=") == true)

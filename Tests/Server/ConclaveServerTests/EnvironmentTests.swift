@@ -41,7 +41,7 @@ final class EnvironmentTests {
         #expect(throws: ZooKeeperError.self) { try body() }?.message ?? ""
     }
 
-    @Test("Every key has a variable of its own")
+    @Test("Every configuration key has its own environment variable, and two variables for one key are refused")
     func everyKey() throws {
         let families = ["server.12", "group.1", "weight.3", "authProvider.1", "superUser.a"]
         for key in ConfigurationKey.all.map(\.name).filter({ !$0.hasSuffix(".") }) + families {
@@ -59,7 +59,7 @@ final class EnvironmentTests {
         #expect(try !pod("zk-0", ["ZOO_AUTOPURGE_PURGEINTERVAL": "0"]).configuration.purgesAfterSnapshots)
     }
 
-    @Test("A variable of the official image brings its defaults; Conclave's own do not")
+    @Test("A ZOO_ variable selects the defaults of Apache's official image, and a CONCLAVE_ variable does not")
     func defaults() throws {
         let image = try load(["ZOO_MY_ID": "1"]).configuration
         #expect([image.dataDirectory, image.logDirectory, image.clientAddress] == ["/data", "/datalog", "0.0.0.0"])
@@ -69,7 +69,7 @@ final class EnvironmentTests {
         #expect(own.clientAddress == "127.0.0.1" && own.clientPort == 2181 && own.adminPort == nil)
     }
 
-    @Test("Conclave's variables count before the file or the image's, and those before Java's options")
+    @Test("CONCLAVE_ variables override the file and ZOO_ variables, which in turn override Java options")
     func precedence() throws {
         var variables = [
             "ZOO_TICK_TIME": "1", "ZOO_CFG_EXTRA": "tickTime=2 snapCount=20 maxCnxns=2",
@@ -88,7 +88,7 @@ final class EnvironmentTests {
         #expect(warnings.contains("ZOO_TICK_TIME has no effect: \(folder.path)/zoo.cfg takes precedence"))
     }
 
-    @Test("Misspelt variables are named without their values; those of Services and of the tool are passed over")
+    @Test("Misspelt variables cause warnings without their values, and Kubernetes and tool variables are ignored")
     func strangers() throws {
         var variables = ["ZOO_MY_ID": "1", "CONCLAVE_SERVER": "a:1", "CONCLAVE_AUTH": "secret", "CONCLAVE_TLS_CA": "a"]
         for service in ["ZOO", "ZOO_SERVERS", "CONCLAVE", "CONCLAVE_CLIENT", "CONCLAVE_CFG_CLIENT"] {
@@ -107,13 +107,13 @@ final class EnvironmentTests {
             ])
     }
 
-    @Test("A list in the form of Bitnami's image does not make a standalone server")
+    @Test("A ZOO_SERVERS list in the format of Bitnami's image is refused instead of starting a standalone server")
     func foreignList() {
         let message = refusal { try load(["ZOO_SERVERS": "zk1:2888:3888,zk2:2888:3888,zk3:2888:3888"]) }
         #expect(message.hasPrefix("ZOO_SERVERS names no server"))
     }
 
-    @Test("The id is the ordinal plus one, and must agree with the list and the volume")
+    @Test("A pod's server id is its ordinal plus one, and must agree with the server list and the stored myid")
     func ordinal() throws {
         #expect(refusal { try pod("zk") }.contains("does not end in a number"))
         #expect(refusal { try pod("zk-1", ["ZOO_SERVERS": ""]) }.contains("list all servers"))
@@ -126,7 +126,7 @@ final class EnvironmentTests {
         #expect(warnings == ["ZOO_MY_ID=3 has no effect: \(folder.path)/myid says 2"])
     }
 
-    @Test("The list on the volume counts, and a server that is not in it adds only itself")
+    @Test("The server list stored on the volume overrides ZOO_SERVERS, and an unlisted server adds only itself")
     func storedList() throws {
         func pod(_ host: String) throws -> LoadedConfiguration {
             try self.pod(host, ["CONCLAVE_CFG_RECONFIG_ENABLED": "true"])
@@ -145,7 +145,7 @@ final class EnvironmentTests {
         #expect(warnings.isEmpty)
     }
 
-    @Test("A volume with a list serves neither standalone nor under a file with other voters")
+    @Test("A server with a stored server list refuses to start standalone or with different voters")
     func unusedList() throws {
         try pod("zk-0").storeID()
         let three = try EnsembleConfiguration(text: Self.servers(1...3)).with(version: 7)
@@ -161,13 +161,13 @@ final class EnvironmentTests {
         #expect(grown.contains("with the voters 1, 2, 3,"))
     }
 
-    @Test("A password with a blank is refused without being shown")
+    @Test("A password with a blank in ZOO_CFG_EXTRA is refused without appearing in the error")
     func splitPassword() {
         let message = refusal { try load(["ZOO_CFG_EXTRA": "ssl.keyStore.password=my SECRET"]) }
         #expect(message.contains("word 2") && !message.contains("SECRET"))
     }
 
-    @Test("A reload names what needs a restart for as long as it differs, but not what a reconfiguration has written")
+    @Test("Each reload lists the changed keys that need a restart, except those that a reconfiguration wrote")
     func reload() {
         func loaded(_ values: [String: String]) -> LoadedConfiguration {
             LoadedConfiguration(ServerConfiguration(dataDirectory: "/a"), values: values)

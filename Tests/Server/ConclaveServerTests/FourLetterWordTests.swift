@@ -7,7 +7,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct FourLetterWordTests {
-    @Test("Every word answers in the reference's form")
+    @Test("The four-letter words answer in the format of Apache's server")
     func answers() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let client = try RawClient.connected(port: server.port)
@@ -42,7 +42,7 @@ import Testing
         await server.stop()
     }
 
-    @Test("Words outside of the whitelist are refused by name, srvr never")
+    @Test("A four-letter word outside the whitelist is refused by name, but srvr is always allowed")
     func whitelist() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }

@@ -11,7 +11,7 @@ struct GuideTests {
         try ServerConfiguration.parse(text: "dataDir=/d\nclientPort=2181\n\(line)", file: "zoo.cfg")
     }
 
-    @Test("Every key that the administrator's guide of 3.9.5 names is known, and stands in the manual")
+    @Test("Every key in Apache's 3.9.5 administrator's guide is recognised and listed in the manual")
     func guide() {
         let page = ConfigurationPage.markdown.joined(separator: "\n")
         for name in Self.names.split(whereSeparator: \.isWhitespace).map(String.init) {
@@ -23,7 +23,7 @@ struct GuideTests {
         }
     }
 
-    @Test("A key that does nothing is named with what happens instead, unless its value asks for nothing")
+    @Test("A key without effect causes a warning with the reason, unless its value requests nothing")
     func absent() throws {
         for key in ConfigurationKey.withoutEffect where key.ensemble == nil {
             let name = key.name.hasSuffix(".") ? key.name + "x" : key.name
@@ -44,7 +44,7 @@ struct GuideTests {
     }
 
     @Test(
-        "Protection is given up for exactly one word, under exactly one name",
+        "Any spelling other than exactly skipACL=yes or forceSync=no has no effect and causes a warning",
         arguments: [
             "skipACL=true", "skipACL=YES", "skipACL=Yes", "skipACL=\"yes\"", "skipACL=yes # for a test", "skipACL=1",
             "zookeeper.skipACL=yes", "SKIPACL=yes", "skipAcl=yes", "skipACL=",
@@ -57,14 +57,14 @@ struct GuideTests {
         #expect(warnings.count == 1 && warnings[0].contains("has no effect"), "\(warnings)")
     }
 
-    @Test("The other word of the two says what counts anyway")
+    @Test("The values skipACL=yes and forceSync=no take effect, and their opposites cause no warning")
     func opposites() throws {
         #expect(try parse("skipACL=no\nforceSync=yes").warnings == [])
         #expect(try parse("skipACL=yes").configuration.skipsACL)
         #expect(try !parse("forceSync=no").configuration.forceSync)
     }
 
-    @Test("Values that say off or nothing are taken")
+    @Test("Empty, zero and negative values that Apache's server reads as off or as the default are accepted")
     func off() throws {
         #expect(try parse("autopurge.purgeInterval=-1").configuration.purgeIntervalSeconds == 0)
         #expect(try parse("clientPortAddress=").configuration.clientAddress == "127.0.0.1")
@@ -78,9 +78,7 @@ struct GuideTests {
         #expect(try parse(names + "quorum.auth.kerberos.servicePrincipal=zkquorum/localhost").warnings == [])
     }
 
-    @Test(
-        "Of Java's properties only the value true enables it, numbers can be hexadecimal, and the default stands for what is none"
-    )
+    @Test("Java-style properties accept hex and octal, fall back to the default if invalid, and only true is true")
     func properties() throws {
         #expect(try parse("jute.maxbuffer=0x200000").configuration.maximumFrameBytes == 2 << 20)
         #expect(try parse("snapCount=010").configuration.snapshotEvery == 8)
@@ -100,7 +98,7 @@ struct GuideTests {
                 && yes.warnings.map { $0.contains("only the value true enables it") } == [true])
     }
 
-    @Test("Of a key given twice only the last value is looked at, and one with a prefix only if it stands alone")
+    @Test("The last value of a repeated key wins, and a plain key wins over the same key with the zookeeper prefix")
     func again() throws {
         let twice = try parse("tickTime=none\ntickTime=500")
         #expect(twice.configuration.tickTimeMilliseconds == 500 && twice.warnings.count == 1)
@@ -112,7 +110,7 @@ struct GuideTests {
         #expect(nameless.configuration.tickTimeMilliseconds == 500 && nameless.warnings.count == 2)
     }
 
-    @Test("Lines of the list may have blanks, and separators behind which nothing follows")
+    @Test("A server line may have blanks, quotes, a comment and trailing separators")
     func list() throws {
         for line in [
             "server.1=h:1:2:;2190", "server.1=h:1:2: Observer ;", "server.1=\"h:1:2\"", "server.1=h:1:2 # the first",

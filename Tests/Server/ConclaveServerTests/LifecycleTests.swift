@@ -19,7 +19,7 @@ import Testing
 
     private func remove() { try? FileManager.default.removeItem(atPath: directory) }
 
-    @Test("One call starts a server, one stops it, and its temporary directory goes")
+    @Test("A temporary server serves clients, and stopping it removes its data directory")
     func temporary() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let place = server.configuration.dataDirectory
@@ -32,7 +32,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: place))
     }
 
-    @Test("A connect request that was given up while the server stood still takes the session from nobody")
+    @Test("A connect request that was abandoned while the server was paused does not take over the session")
     func abandonedConnect() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let client = try RawClient.connected(port: server.port)
@@ -62,7 +62,7 @@ import Testing
         await second.stop()
     }
 
-    @Test("Nodes, sessions and ephemerals are there after a restart")
+    @Test("Nodes, sessions and ephemeral nodes survive a server's restart")
     func restart() async throws {
         defer { remove() }
         var server = try await ZooKeeperServer.start(configuration())
@@ -104,7 +104,7 @@ import Testing
         await server.stop()
     }
 
-    @Test("A server that is asked to end leaves the next one little to replay")
+    @Test("A server that is stopped cleanly writes a snapshot, so that the next start replays no transactions")
     func snapshotAtEnd() async throws {
         defer { remove() }
         var small = configuration()
@@ -120,7 +120,7 @@ import Testing
         await next.stop()
     }
 
-    @Test("After a start the newest snapshot holds everything, so that a copy of it is a backup")
+    @Test("After a start, the newest snapshot alone is enough to restore all data")
     func snapshotAtStart() async throws {
         defer { remove() }
         var server = try await ZooKeeperServer.start(configuration())
@@ -139,7 +139,7 @@ import Testing
         await server.stop()
     }
 
-    @Test("Stopped in the middle of writes and snapshots, a server has lost nothing that it acknowledged")
+    @Test("A server that is stopped during writes and snapshots loses no acknowledged write")
     func stoppedUnderLoad() async throws {
         defer { remove() }
         var small = configuration()
@@ -169,7 +169,7 @@ import Testing
         await server.stop()
     }
 
-    @Test("A second server on the same directory is refused, and the first goes on")
+    @Test("A second server on the same data directory is refused, and the first server keeps working")
     func directoryInUse() async throws {
         defer { remove() }
         let server = try await ZooKeeperServer.start(configuration())
@@ -180,7 +180,7 @@ import Testing
         try await ZooKeeperServer.start(configuration()).stop()
     }
 
-    @Test("A used port is told before anything else happens")
+    @Test("A start on a port that is in use fails before the data directory is created")
     func portInUse() async throws {
         defer { remove() }
         let server = try await ZooKeeperServer.startTemporary()
@@ -192,7 +192,7 @@ import Testing
         await server.stop()
     }
 
-    @Test("A directory that cannot be made is told with its path")
+    @Test("A start fails with a storage error that names the path if the data directory cannot be created")
     func unusableDirectory() async throws {
         defer { remove() }
         #expect(FileManager.default.createFile(atPath: directory, contents: Data()))
@@ -200,7 +200,7 @@ import Testing
         #expect(error?.code == .storageFailure && error?.path?.hasPrefix(directory) == true)
     }
 
-    @Test("A log with a flipped bit in front of acknowledged writes stops the start; the message names file and offset")
+    @Test("A flipped bit among acknowledged log entries fails the start, and the error names the file and offset")
     func damagedLog() async throws {
         defer { remove() }
         let server = try await ZooKeeperServer.start(configuration())
@@ -219,7 +219,7 @@ import Testing
             error?.message.contains(log) == true && error?.message.contains("byte") == true, "\(error?.message ?? "")")
     }
 
-    @Test("Whoever waits for the end hears of it")
+    @Test("A task that waits in untilStopped returns when the server is stopped")
     func untilStopped() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         async let end: Void = server.untilStopped()

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// Read-only mode and local sessions with real sockets, disks and clients.
-@Suite("Modes of a local quorum", .live)
+@Suite("Read-only mode and local sessions in a local quorum", .live)
 struct LocalQuorumModesTests {
     private static let readOnly: ZooKeeperClient.Options = {
         var options = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
@@ -17,9 +17,7 @@ struct LocalQuorumModesTests {
 
     // MARK: Read-only
 
-    @Test(
-        "One of three that is left serves reads to a client that wants them; the same client writes when the others are back"
-    )
+    @Test("The last of three servers serves only reads, and its client can write again when the others are back")
     func twoOfThreeKilled() async throws {
         try await withQuorum(modes: .readOnly) { quorum in
             try await withZooKeeperClient(connectedTo: quorum.connectString) { client in
@@ -69,7 +67,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("A client at a server that is cut off finds the others by asking them, and is nowhere shown an older state")
+    @Test("A client of a read-only server moves to a new quorum, and the stale server then refuses its session")
     func movesOver() async throws {
         try await withQuorum(modes: .readOnly) { quorum in
             for id: ServerID in [1, 2] { try await quorum.kill(id) }
@@ -100,7 +98,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("A session that all servers know outlives the loss of the quorum; a read-only server says nothing about it")
+    @Test("A global session survives the loss of the quorum, and a read-only server does not expire it")
     func globalSession() async throws {
         try await withQuorum(modes: .readOnly) { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString, options: Self.readOnly)
@@ -118,7 +116,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("Clients that do not ask for it are refused, and words tell how things stand")
+    @Test("A read-only server refuses clients that need writes, and four-letter words report its mode")
     func refusedAndTold() async throws {
         try await withQuorum(servers: 2, modes: .readOnly, configure: { $0.fourLetterWords = .only(["stat", "mntr"]) })
         {
@@ -149,7 +147,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("Without the mode a server that is left alone serves nobody")
+    @Test("With read-only mode off, a server without a quorum refuses even clients that allow read-only mode")
     func off() async throws {
         try await withQuorum(servers: 2) { quorum in
             try await quorum.kill(1)
@@ -165,9 +163,7 @@ struct LocalQuorumModesTests {
 
     // MARK: Local sessions
 
-    @Test(
-        "Local sessions cost no transaction, write through every server, own no ephemeral nodes and end where they began"
-    )
+    @Test("On every member, a local session costs no transaction, can write, and cannot own ephemeral nodes")
     func localSessions() async throws {
         try await withQuorum(modes: .localSessions, configure: { $0.fourLetterWords = .all }) { quorum in
             for id in quorum.servers {
@@ -194,7 +190,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("A local session comes back to its server, and has ended at any other")
+    @Test("A local session resumes on its own server, even after a failover, and is expired on any other server")
     func moving() async throws {
         try await withQuorum(modes: .localSessions) { quorum in
             let here = try quorum.connectString(of: 1)
@@ -235,7 +231,7 @@ struct LocalQuorumModesTests {
         }
     }
 
-    @Test("With upgrading the first ephemeral node makes a session that every server knows")
+    @Test("With upgrading, the first ephemeral node makes a local session global on every member")
     func upgrading() async throws {
         try await withQuorum(modes: [.localSessions, .localSessionsUpgrading]) { quorum in
             for id in quorum.servers {

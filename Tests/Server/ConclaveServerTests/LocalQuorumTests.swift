@@ -12,7 +12,7 @@ import Testing
 struct LocalQuorumTests {
     // MARK: Starting and stopping
 
-    @Test("A quorum serves when its start returns, through every server, and leaves nothing behind when it has stopped")
+    @Test("A local quorum serves on every server once it has started, and removes its files when it stops")
     func startAndStop() async throws {
         let quorum = try await LocalQuorum.start()
         #expect(quorum.servers == [1, 2, 3] && quorum.running == [1, 2, 3])
@@ -35,7 +35,7 @@ struct LocalQuorumTests {
         await quorum.stop()
     }
 
-    @Test("One server alone is a quorum too, with an election")
+    @Test("A local quorum of one server elects that server, and keeps its data across a restart")
     func alone() async throws {
         try await withQuorum(servers: 1) { quorum in
             #expect(quorum.leader == 1)
@@ -48,7 +48,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A given data directory stays, and the next quorum goes on with what is in it")
+    @Test("A local quorum keeps a given data directory, and the next quorum continues with its data")
     func givenDirectory() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -64,7 +64,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A start on files that cannot heal fails, and says what to do")
+    @Test("A local quorum fails to start on files that cannot heal, and the error suggests accept-loss")
     func cannotHeal() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -76,7 +76,7 @@ struct LocalQuorumTests {
         #expect(error?.code == .storageFailure && error?.description.contains("accept-loss '\(directory)/2'") == true)
     }
 
-    @Test("What cannot be is refused")
+    @Test("A local quorum refuses invalid sizes, unknown server ids and unknown sessions")
     func refusals() async throws {
         for (servers, observers) in [(0, 0), (1, -1), (LocalQuorum.maximumServers, 1)] {
             let error = await #expect(throws: ZooKeeperError.self) {
@@ -98,7 +98,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("Waiting ends when the waiting task is cancelled")
+    @Test("Waiting for a local quorum's leader throws a cancellation error when the task is cancelled")
     func cancelled() async throws {
         try await withQuorum(servers: 2) { quorum in
             try await quorum.kill(1)
@@ -108,7 +108,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("Servers of one ensemble never give out the same session id")
+    @Test("Each member puts its server id into the top byte of its session ids, which keeps them unique")
     func sessionIDs() async throws {
         try await withQuorum { quorum in
             for id in quorum.servers {
@@ -121,7 +121,7 @@ struct LocalQuorumTests {
 
     // MARK: Losing servers
 
-    @Test("When the leader is killed its clients go on with their sessions, and nothing acknowledged is lost")
+    @Test("When the leader is killed, a client keeps its session and no acknowledged write is lost")
     func killedLeader() async throws {
         try await withQuorum { quorum in
             let leader = try await quorum.untilLeader()
@@ -149,9 +149,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test(
-        "All servers killed at once under load come back with everything that they acknowledged, and with their sessions"
-    )
+    @Test("When all servers are killed under load and restarted, sessions and acknowledged writes survive")
     func pulledPlug() async throws {
         try await withQuorum { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString)
@@ -175,7 +173,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A leader that stands still is replaced, and follows when it goes on")
+    @Test("A paused leader is replaced without losing acknowledged writes, and rejoins when it resumes")
     func pausedLeader() async throws {
         try await withQuorum(configure: { $0.ensemble?.syncLimitTicks = 10 }) { quorum in
             let leader = try await quorum.untilLeader()
@@ -204,7 +202,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A server that stands still can be killed and stopped")
+    @Test("A paused server of a local quorum can be killed, restarted and stopped")
     func pausedAndEnded() async throws {
         try await withQuorum { quorum in
             try await quorum.pause(1)
@@ -219,7 +217,7 @@ struct LocalQuorumTests {
 
     // MARK: Partitions
 
-    @Test("A leader that is cut off serves no writes; healed, all have the same tree")
+    @Test("A partitioned leader acknowledges no writes, and all trees are equal after the partition heals")
     func cutOffLeader() async throws {
         try await withQuorum { quorum in
             let leader = try await quorum.untilLeader()
@@ -248,7 +246,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("Without any two servers that see each other nobody serves; one healed pair is enough")
+    @Test("No server serves while all three are isolated, and service resumes when two of them reconnect")
     func shattered() async throws {
         try await withQuorum { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString)
@@ -271,7 +269,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A server that was away for more than others remember gets the whole tree")
+    @Test("A server that has missed more writes than the leader keeps in memory catches up to the same tree")
     func longAway() async throws {
         try await withQuorum { quorum in
             let leader = try await quorum.untilLeader()
@@ -291,7 +289,7 @@ struct LocalQuorumTests {
 
     // MARK: Observers
 
-    @Test("An observer follows and forwards, and its vote does not count")
+    @Test("An observer replicates and forwards writes, but does not count towards the quorum")
     func observer() async throws {
         try await withQuorum(servers: 3, observers: 1) { quorum in
             #expect(quorum.servers == [1, 2, 3, 4] && quorum.leader != 4)
@@ -312,7 +310,7 @@ struct LocalQuorumTests {
 
     // MARK: Clients
 
-    @Test("Cut connections cost no session; an expired session takes its nodes along")
+    @Test("A session survives cut connections, and expiring it deletes its ephemeral nodes")
     func sessions() async throws {
         try await withQuorum { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString)

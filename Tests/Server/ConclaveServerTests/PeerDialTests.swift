@@ -43,7 +43,7 @@ struct PeerDialTests {
         return (address.port, sockets)
     }
 
-    @Test("An address that does not answer keeps nobody from the next one")
+    @Test("Dialling a peer reaches its working address without waiting for an address that does not answer")
     func silent() async throws {
         let (silent, sockets) = try silentPort()
         let listener = try Socket.listen(on: .loopback(port: 0))
@@ -70,7 +70,7 @@ struct PeerDialTests {
         #expect(fallbacks.values == ["known 127.0.0.1"])
     }
 
-    @Test("A name that the name service no longer knows loses its addresses, also for a later outage")
+    @Test("A peer name that the name service reports as unknown loses its cached addresses, even in a later outage")
     func removedName() async throws {
         let listener = try Socket.listen(on: .loopback(port: 0))
         defer { listener.close() }
@@ -86,7 +86,7 @@ struct PeerDialTests {
         }
     }
 
-    @Test("Where every address refuses, or none may be dialled, the answer comes at once")
+    @Test("Dialling a peer fails at once if every address refuses or none is allowed")
     func refused() async throws {
         let free = try (0..<2).map { _ in try ReservedPort() }
         for port in free { port.lend() }

@@ -8,10 +8,10 @@ import Testing
 
 @testable import ConclaveServer
 
-/// The connections between servers, without anybody who understands what is said on them.
+/// The transport between servers, without the consensus protocol on top of it.
 @Suite("Connections between servers", .live)
 struct PeerNetworkTests {
-    @Test("A server that does not read is dropped once more than 64 MiB wait for it, and nobody else is")
+    @Test("A peer that does not read is disconnected once more than 64 MiB wait for it, and other peers are not")
     func outputLimit() async throws {
         let limit = 64 << 20
         let port = try ReservedPort()

@@ -44,9 +44,7 @@ struct PeerPortTests {
         ("garbage behind a good beginning", info(99) + .init(repeating: 0xA5, count: 3_000)),
     ]
 
-    @Test(
-        "Bytes that make no sense, on connections that stay open, part nobody from the leader and no client from its server"
-    )
+    @Test("Malformed bytes on the election and quorum ports cause no election and do not disturb a client")
     func badBytes() async throws {
         try await withQuorumAndClient { quorum, client in
             let (leader, epoch) = try await self.leader(of: quorum)
@@ -71,9 +69,7 @@ struct PeerPortTests {
         }
     }
 
-    @Test(
-        "Elections end while both ports of every server are flooded with strangers that say nothing, or half of something"
-    )
+    @Test("Elections complete while every server's peer ports are flooded with silent or half-finished connections")
     func floodedElections() async throws {
         try await withQuorumAndClient { quorum, client in
             var flood: [PeerSocket] = []

@@ -3,11 +3,11 @@ import ConclaveWire
 import TestLanes
 import Testing
 
-/// What connections between servers bring about is done when it happens, not when some time has passed: with a tick of a
-/// hundred seconds nothing here would end in time otherwise.
-@Suite("Promptness", .live)
+/// A server reacts to a lost or refused peer connection at once, without waiting for a timer. The tick is a hundred
+/// seconds, so a test would time out if the server waited for it.
+@Suite("Reconnecting to other servers", .live)
 struct PromptnessTests {
-    @Test("A leader that closes its connection without a word is dialled again at once, until it speaks")
+    @Test("A follower redials at once when its leader closes the connection before sending anything")
     func closedWithoutAWord() async throws {
         try await ScriptedPeer.with { peer in
             try peer.listenForFollowers()
@@ -24,7 +24,7 @@ struct PromptnessTests {
         }
     }
 
-    @Test("A leader that is nowhere to be found is given up at once, and found in the next election")
+    @Test("A follower whose leader is unreachable starts a new election at once, and then joins that leader")
     func unreachableLeader() async throws {
         try await ScriptedPeer.with { peer in
             try peer.joinElection()
@@ -38,7 +38,7 @@ struct PromptnessTests {
         }
     }
 
-    @Test("When the leader goes its follower looks for another at once")
+    @Test("A follower starts a new election at once when its leader closes the connection")
     func leaderGone() async throws {
         try await ScriptedPeer.with { peer in
             try peer.listenForFollowers()
@@ -53,7 +53,7 @@ struct PromptnessTests {
         }
     }
 
-    @Test("A server that takes connections and dials none is dialled again and again")
+    @Test("A server keeps redialling a peer that accepts election connections but never dials back")
     func knocks() async throws {
         try await ScriptedPeer.with { peer in
             try peer.listenForVotes()
@@ -61,7 +61,7 @@ struct PromptnessTests {
         }
     }
 
-    @Test("A lost connection between election ports is made again at once")
+    @Test("A server redials a peer at once when their election connection is lost")
     func electionConnectionLost() async throws {
         try await ScriptedPeer.with { peer in
             try peer.joinElection()

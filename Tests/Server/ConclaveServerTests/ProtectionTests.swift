@@ -70,7 +70,7 @@ final class ProtectionTests {
         return typos + forms + ["\u{200B}" + name, "-Dzookeeper." + name]
     }
 
-    @Test("Every kind of misspelling is recognised in every protecting key")
+    @Test("Every kind of misspelling of every security key is matched to the intended key")
     func misspellings() {
         for key in Self.protectingKeys {
             for slip in Self.slips(of: key.name) + ["zookeper." + key.name] {
@@ -79,7 +79,9 @@ final class ProtectionTests {
         }
     }
 
-    @Test("Every misspelt protecting key stops the start, and the error names its place", arguments: Source.allCases)
+    @Test(
+        "Every misspelt security key stops the start, and the error says where the key was set",
+        arguments: Source.allCases)
     func misspeltKeys(source: Source) throws {
         #expect(try refusal("snapCount", "100", from: source).0 == nil)
         for (index, key) in Self.protectingKeys.enumerated() {
@@ -95,7 +97,7 @@ final class ProtectionTests {
         }
     }
 
-    @Test("Every protecting switch with an unreadable value stops the start", arguments: Source.allCases)
+    @Test("Every security switch with an unreadable value stops the start", arguments: Source.allCases)
     func unreadableValues(source: Source) throws {
         for key in Self.protectingKeys where key.protection?.request == .on {
             var values = ["yes", "1", "ture", "true;"]
@@ -111,7 +113,7 @@ final class ProtectionTests {
         }
     }
 
-    @Test("A Java option for a protecting key that works only in the file stops the start")
+    @Test("A Java option for a security key that works only in the file stops the start")
     func fileKeysAsJavaOptions() throws {
         for key in Self.protectingKeys where key.reading == .file {
             let message = try refusal(key.name, Self.request(for: key), from: .javaOption).0
@@ -120,7 +122,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "A line that hides a protecting setting from the parser stops the start",
+        "A malformed line that hides a security setting from the parser stops the start",
         arguments: [
             "enforce.auth.enabled=true # since March", "export audit.enable=true", "- audit.enable = true",
             "\"audit.enable=true\"", "enforce auth enabled=true", "audit.enable;true", "audit.enable\u{A0}=\u{A0}true",
@@ -137,7 +139,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "A protecting variable or Java option with a wrong prefix stops the start",
+        "A security variable or Java option with a wrong prefix stops the start",
         arguments: [
             ("CONCLAVE_AUDIT_ENABLE", "true"), ("conclave_cfg_audit_enable", "true"), ("CONCLAVE_OPEN_NODES", "refuse"),
             ("CONCLAVE_CFG_OPEN_NODES", "refuse"), ("CONCLAVE_CGF_ENFORCE_AUTH_ENABLED", "true"),
@@ -180,7 +182,7 @@ final class ProtectionTests {
         #expect(try refusal(line: "admin.serverPort=8080", variables) == nil)
     }
 
-    @Test("Schemes for enforced authentication without their switch stop the start", arguments: Source.allCases)
+    @Test("Setting enforce.auth.schemes without enforce.auth.enabled stops the start", arguments: Source.allCases)
     func schemesAlone(source: Source) throws {
         let (message, place) = try refusal("enforce.auth.schemes", "sasl", from: source)
         #expect(
@@ -188,7 +190,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "Schemes for enforced authentication are allowed if a switch decides about them",
+        "Setting enforce.auth.schemes is allowed if a switch turns enforcement on or off explicitly",
         arguments: [
             "enforce.auth.enabled=false", "zookeeper.enforce.auth.enabled=false", "sessionRequireClientSASLAuth=true",
         ])
@@ -197,7 +199,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "A key that describes a protection in other words stops the start, and the error names the right key",
+        "A key that paraphrases a security setting stops the start, and the error names the right key",
         arguments: [
             ("enforce.sasl.enabled=true", "enforce.auth.enabled"),
             ("enforce.auth.required=true", "enforce.auth.enabled"),
@@ -211,7 +213,7 @@ final class ProtectionTests {
         #expect(message.hasPrefix(folder.path + "/zoo.cfg:2: ") && message.contains("did you mean \(key)?"))
     }
 
-    @Test("The warning about a key that describes authentication suggests the key for authentication")
+    @Test("The warning about an unknown key that paraphrases authentication suggests enforce.auth.enabled")
     func hints() throws {
         for name in ["enforced.auth", "auth.enabled"] {
             let parsed = try ServerConfiguration.parse(text: "dataDir=/d\nclientPort=1\n\(name)=false", file: "f")
@@ -220,7 +222,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "A variable without effect stops the start only if the mounted file leaves its protection lost",
+        "An ignored security variable stops the start only if the mounted file lacks the same protection",
         arguments: [
             ("ZOO_CFG_EXTRA", "snapCount=5 audit.enable=true", "", "audit.enable=true"),
             ("ZOO_CFG_EXTRA", "audit.enable=true", "audit.enable=false", "audit.enable=true"),
@@ -246,7 +248,7 @@ final class ProtectionTests {
     }
 
     @Test(
-        "A protecting switch of Bitnami's image stops the start only if it is on",
+        "A security switch of Bitnami's image stops the start only if it is on",
         arguments: ["ZOO_ENABLE_AUTH", "ZOO_ENABLE_QUORUM_AUTH", "ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_QUORUM_ENABLE"])
     func bitnami(variable: String) {
         var variables = [
@@ -265,7 +267,7 @@ final class ProtectionTests {
         #expect(parsed.warnings == ["zoo.cfg:3: unknown key sslquorum has no effect; did you mean sslQuorum?"])
     }
 
-    @Test("No other key, and no property of Apache's that Conclave lacks, is taken for a protecting key")
+    @Test("No ordinary key, and no Apache property that Conclave lacks, is mistaken for a misspelt security key")
     func otherKeys() throws {
         let others = ConfigurationKey.all.filter { $0.protection == nil }.map { $0.name.uppercased() }
         for name in others + ConfigurationKey.misnamed.keys { #expect(NearMiss.match(name) == nil, "\(name)") }

@@ -9,11 +9,11 @@ import Testing
 
 @testable import ConclaveServer
 
-/// What a server keeps for its storage, and what happens where there is no room.
-@Suite("Reserves", .live)
+/// The file descriptors that a server reserves, and its behaviour on a full disk.
+@Suite("Running out of descriptors and disk space", .live)
 struct ReserveTests {
     @Test(
-        "Of few descriptors an eighth is for storage, of many 64, and as many again for other servers",
+        "An eighth of the file descriptors, at most 64, is reserved for storage, and as many for peers",
         arguments: [(0, 0), (128, 16), (512, 64), (1 << 20, 64), (Int.max, 64)])
     func descriptors(limit: Int, storage: Int) {
         let reserve = DescriptorReserve(limit: limit)
@@ -21,7 +21,7 @@ struct ReserveTests {
         #expect(4 * reserve.connectionsPerHTTPPort == storage)
     }
 
-    @Test("A warning is given at once, and then every ten seconds for all that came after it")
+    @Test("A rate-limited warning is logged at once, and then at most every ten seconds with a count of repeats")
     func rareWarning() {
         var warning = LogRateLimiter.rare
         let start = Instant(milliseconds: 5)
@@ -32,7 +32,7 @@ struct ReserveTests {
         #expect(warning.happened(now: start.advanced(byMilliseconds: 30_000)) == 1)
     }
 
-    @Test("A snapshot for which there is no room waits, the server writes on, and says so once a minute")
+    @Test("On a full disk, snapshots are postponed with a rate-limited warning, and writes continue")
     func fullDisk() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }

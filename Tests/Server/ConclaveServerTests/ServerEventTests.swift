@@ -6,10 +6,10 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// What servers tell of themselves.
+/// The events that servers report through `onEvent`.
 @Suite("Server events", .live)
 struct ServerEventTests {
-    @Test("An ensemble tells who leads, who follows, that the leader was lost and why, and the end")
+    @Test("Members emit events when they look for a leader, lead, follow, lose their leader and stop")
     func ensemble() async throws {
         let heard = Heard<ServerEvent>()
         let quorum = try await LocalQuorum.start(configure: { $0.onEvent = { heard.put($0) } })
@@ -36,7 +36,7 @@ struct ServerEventTests {
         for id in quorum.servers where id != leader { #expect(kinds(id).last == .stopped) }
     }
 
-    @Test("A server that stands alone tells of snapshots, slow syncs and clients that it refuses")
+    @Test("A standalone server emits events for snapshots, slow syncs and refused clients")
     func alone() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -62,7 +62,7 @@ struct ServerEventTests {
         #expect(events.last?.kind == .stopped)
     }
 
-    @Test("A start that fails has told its warnings when it throws")
+    @Test("A start that fails has delivered its warning events by the time it throws")
     func failedStart() async throws {
         let running = try await ZooKeeperServer.startTemporary()
         let heard = Heard<ServerEvent>()

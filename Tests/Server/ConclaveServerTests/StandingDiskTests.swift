@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveServer
 
 /// Real servers whose disks stand still. A tick has 100 ms, syncLimit is 20 ticks.
-@Suite("Disks that stand still", .live)
+@Suite("Stalled disks", .live)
 struct StandingDiskTests {
     /// Writes of 100 KB each, several at a time.
     private func write(_ count: Int, with client: ZooKeeperClient) async throws {
@@ -20,7 +20,7 @@ struct StandingDiskTests {
         }
     }
 
-    @Test("An observer whose disk stands still keeps a bounded part of what is written, and catches up")
+    @Test("An observer with a stalled disk buffers a bounded number of bytes, and catches up when the disk resumes")
     func observer() async throws {
         // On a busy machine, so many writes can hold up the healthy servers for longer than the usual 20 ticks.
         let patient: @Sendable (inout ServerConfiguration) -> Void = { $0.ensemble?.syncLimitTicks = 100 }
@@ -46,7 +46,7 @@ struct StandingDiskTests {
         }
     }
 
-    @Test("A leader whose disk stands still is replaced, and nothing that was acknowledged is lost")
+    @Test("A leader with a stalled disk is replaced, and no acknowledged write is lost")
     func leader() async throws {
         try await withQuorum(observers: 0) { quorum in
             let leader = try await quorum.untilLeader()

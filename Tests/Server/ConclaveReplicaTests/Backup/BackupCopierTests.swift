@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Taking backups")
 struct BackupCopierTests {
-    @Test("A second run copies only what is new, and a third one nothing")
+    @Test("A second backup run copies only new transactions, and a third run copies nothing")
     func incremental() throws {
         var world = try BackupWorld()
         try world.put("/a")
@@ -23,7 +23,7 @@ struct BackupCopierTests {
         #expect(world.copier.folder.disk.operationCount == operations)
     }
 
-    @Test("Purged logs are a gap: it is told, and no moment in it is restored")
+    @Test("Logs that were purged before a backup are reported as a gap, and a restore into the gap is refused")
     func gap() throws {
         var world = try BackupWorld()
         try world.backUp()
@@ -38,7 +38,7 @@ struct BackupCopierTests {
         #expect(try world.restore(.time(world.time + 5)).report.digest == world.tree.digest)
     }
 
-    @Test("A proposal is no history before it is committed, and never after it was cut off")
+    @Test("A backup restores an uncommitted proposal only on request, and never once the proposal was truncated")
     func cut() throws {
         var world = try BackupWorld(epoch: 1)
         let committed = world.zxid
@@ -56,7 +56,7 @@ struct BackupCopierTests {
     }
 
     @Test(
-        "An end that a leader's snapshot replaced is not confirmed, although numbers and digests fit",
+        "A proposal that the leader's snapshot discarded cannot be restored, even though the digests match",
         arguments: [true, false])
     func replaced(isLost: Bool) throws {
         var world = try BackupWorld(epoch: 1)
@@ -74,7 +74,7 @@ struct BackupCopierTests {
         #expect(try world.restore().report.digest == world.tree.digest)
     }
 
-    @Test("Neither a client of another ensemble nor a later server that stands alone confirms anything")
+    @Test("Neither a client of another ensemble nor a later standalone server confirms a proposal in a backup")
     func strangers() throws {
         var world = try BackupWorld(epoch: 1)
         let proposal = world.zxid
@@ -88,7 +88,9 @@ struct BackupCopierTests {
         #expect(restored.refusal(.zxid(proposal)) == .gap && restored.refusal(.zxid(restored.zxid)) == nil)
     }
 
-    @Test("Another history is refused, be it shorter, longer or of a later epoch", arguments: [(0, 0), (0, 3), (2, 1)])
+    @Test(
+        "A backup refuses data of another history, whether it is shorter, longer or from a later epoch",
+        arguments: [(0, 0), (0, 3), (2, 1)])
     func foreign(epoch: Int, count: Int) throws {
         var (world, other) = (try BackupWorld(), try BackupWorld(epoch: UInt32(epoch)))
         try world.put("/a")
@@ -99,7 +101,7 @@ struct BackupCopierTests {
         #expect(other.copier.published == world.copier.published)
     }
 
-    @Test("A fuzzy snapshot counts from its last change on")
+    @Test("A backup that starts from a fuzzy snapshot begins at the last change in that snapshot")
     func fuzzy() throws {
         var world = try BackupWorld()
         try world.put("/a")
@@ -114,7 +116,8 @@ struct BackupCopierTests {
     }
 
     @Test(
-        "A damaged log or a wrong digest fails the run, until a later snapshot leads past it", arguments: [true, false])
+        "A corrupt log or a wrong digest fails the backup until a later snapshot lets it skip the damage",
+        arguments: [true, false])
     func damagedSource(isDigest: Bool) throws {
         var world = try BackupWorld()
         if isDigest {
@@ -134,7 +137,7 @@ struct BackupCopierTests {
         #expect(try world.restore().report.digest == world.tree.digest)
     }
 
-    @Test("A crash or a full disk at any step leaves a whole backup, and the next run completes it")
+    @Test("A crash or a full disk at any step leaves a valid backup, and the next run completes it")
     func interrupted() throws {
         var world = try BackupWorld(epoch: 1)
         let committed = world.zxid
@@ -164,7 +167,7 @@ struct BackupCopierTests {
         }
     }
 
-    @Test("Verifying finds a flipped bit in any byte of a backup, and a lost file")
+    @Test("Verifying a backup detects a flipped bit in any byte, and any missing file")
     func verifying() throws {
         var world = try BackupWorld()
         try world.backUp()
@@ -180,7 +183,7 @@ struct BackupCopierTests {
         }
     }
 
-    @Test("Old parts are removed, but never the last one that is committed")
+    @Test("Retention removes old parts of a backup, but keeps the last part that is known to be committed")
     func keeping() throws {
         var world = try BackupWorld(epoch: 1)
         world.copier.keepMilliseconds = 1

@@ -45,7 +45,9 @@ private final class ChangingDisk: Disk {
 
 @Suite("Backups of files that change")
 struct BackupRaceTests {
-    @Test("A cut or a purge between any two reads makes no history of a lost proposal", arguments: [false, true])
+    @Test(
+        "A log truncation or purge between any two reads of a backup never makes a lost proposal restorable",
+        arguments: [false, true])
     func race(purges: Bool) throws {
         var world = try BackupWorld(epoch: 1)
         try world.put("/a")

@@ -6,9 +6,9 @@ import ConclaveStorage
 import ConclaveTree
 import Testing
 
-@Suite("Restoring moments")
+@Suite("Restoring a backup to a point in time")
 struct BackupReaderTests {
-    @Test("A thousand random moments have the digests of the log, and numbers above all that were given out")
+    @Test("Restores to 1,000 random points match the logged digests, and reuse no zxid or sequence number")
     func thousandMoments() throws {
         var (cuts, parts) = (0, 0)
         for seed in UInt64(1)...40 {
@@ -58,7 +58,9 @@ struct BackupReaderTests {
         try world.put(path, [.random(in: 0...9, using: &random)], isEphemeral: path == "/n0")
     }
 
-    @Test("Numbers go on although their node was deleted or made later, also behind a gap", arguments: [false, true])
+    @Test(
+        "A restore continues the sequence numbers of nodes that were later deleted or created, also after a gap",
+        arguments: [false, true])
     func laterNodes(hasGap: Bool) throws {
         var world = try BackupWorld()
         try world.put("/old")
@@ -80,7 +82,7 @@ struct BackupReaderTests {
         #expect(tree.find("/new/ids").map(tree.acl(of:)) == .readOnly)
     }
 
-    @Test("Sequence numbers stop at their end, and do not wrap")
+    @Test("A restore caps sequence numbers at their maximum and reports that, instead of wrapping around")
     func exhausted() throws {
         var world = try BackupWorld()
         try world.put("/a")
@@ -91,7 +93,7 @@ struct BackupReaderTests {
         #expect(throws: StorageError.self) { try world.restore { $0.above = Zxid(rawValue: .max) } }
     }
 
-    @Test("Damage behind the moment is passed over only on request")
+    @Test("A restore fails on corruption after its target point unless it is told to skip damage")
     func laterDamage() throws {
         var world = try BackupWorld()
         let moment = world.zxid

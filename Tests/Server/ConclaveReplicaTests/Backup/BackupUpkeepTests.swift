@@ -6,9 +6,9 @@ import ConclaveStorage
 import ConclaveTree
 import Testing
 
-@Suite("The age of a backup, and room for it")
+@Suite("The age of a backup, and its disk space")
 struct BackupUpkeepTests {
-    @Test("The newest moment is the last one that a restore takes, with and without unconfirmed transactions")
+    @Test("A backup's newest moment is the last time that can be restored, and excludes uncommitted proposals")
     func newestMoment() throws {
         var world = try BackupWorld(epoch: 1)
         try world.backUp()
@@ -34,7 +34,7 @@ struct BackupUpkeepTests {
         }
     }
 
-    @Test("A time that a wrong clock has noted is taken back by the next run")
+    @Test("The next backup run corrects a future time that a wrong clock has recorded")
     func wrongClock() throws {
         var world = try BackupWorld()
         try world.put("/a")
@@ -46,7 +46,7 @@ struct BackupUpkeepTests {
         #expect(try folder.newestMoment()?.milliseconds == world.time + 5)
     }
 
-    @Test("On a disk without a free byte old parts go, the newest one stays, and the backup goes on")
+    @Test("Making room on a full backup disk removes expired parts, keeps the newest, and lets the backup resume")
     func fullDisk() throws {
         var world = try BackupWorld()
         for _ in 0..<3 {

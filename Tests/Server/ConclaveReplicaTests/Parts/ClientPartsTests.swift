@@ -30,7 +30,7 @@ struct ClientPartsTests {
         return ByteReader(writer.bytes, in: 12..<writer.count)
     }
 
-    @Test("A reply does not reach the connection that has taken over the slot")
+    @Test("The reply to a closed connection's write does not reach a new connection in the same slot")
     mutating func reusedSlot() throws {
         let slot = try connect()
         let write = request(.setData, slot)
@@ -41,7 +41,7 @@ struct ClientPartsTests {
         #expect(connections[slot].order.outstanding == 0)
     }
 
-    @Test("A session has one connection, which the end of the former does not take away")
+    @Test("A session's new connection closes the old one, and stays registered when the old one is removed")
     mutating func movedSession() throws {
         let (old, new) = (try connect(), try connect())
         #expect(connections[old].isClosing)
@@ -49,7 +49,7 @@ struct ClientPartsTests {
         #expect(connections.slot(of: session) == new)
     }
 
-    @Test("A read waits for the writes before it, and not for those after it")
+    @Test("A read waits for the connection's earlier writes, but not for its later writes")
     mutating func order() throws {
         let slot = try connect()
         #expect(connections.defers(request(.ping, slot), body(.ping)) == false)
@@ -64,7 +64,7 @@ struct ClientPartsTests {
         }
     }
 
-    @Test("A session is touched whenever that moves its end into another bucket")
+    @Test("A session is touched only when that moves its expiry into another bucket")
     mutating func touches() throws {
         let slot = try connect()
         var touched: [Int64] = []
@@ -75,7 +75,7 @@ struct ClientPartsTests {
         #expect(touched == [5, 20, 40, 60])
     }
 
-    @Test("What was not handed to the log ends with the role; what was stays")
+    @Test("Dropping unlogged proposals forgets the sessions that they create, and keeps the logged ones")
     mutating func unlogged() throws {
         for number: Int64 in 1...3 { pipeline.createSession(SessionID(rawValue: number), timeoutMilliseconds: 7) }
         #expect(pipeline.nextProposal { _ in false } == nil)
@@ -86,7 +86,7 @@ struct ClientPartsTests {
         #expect(pipeline.timeoutMilliseconds(of: SessionID(rawValue: 2)) == nil)
     }
 
-    @Test("A sync waits until the server is known to have led when it came")
+    @Test("A sync waits until the server is known to have been the leader when the sync arrived")
     mutating func sync() throws {
         let slot = try connect()
         (connections.now, pipeline.leadsThrough) = (Instant(milliseconds: 5), Instant(milliseconds: 4))
@@ -96,7 +96,7 @@ struct ClientPartsTests {
         #expect(pipeline.isDue(committed: .zero))
     }
 
-    @Test("A late ping does not take a session back, and writes from its old place are refused")
+    @Test("A late ping does not take a moved session back, and writes from its former server are refused")
     mutating func places() {
         var sessions = SessionTracker(ServerOptions(), wall: WallTime(milliseconds: 0))
         sessions.become(.leader, now: .start, &pipeline)
@@ -114,7 +114,7 @@ struct ClientPartsTests {
         #expect(sessions.refusal(of: write, from: .learner(2), pipeline) == nil)
     }
 
-    @Test("A forwarded write is recognised by session and cxid, and counted until then")
+    @Test("A forwarded write counts as pending until a proposal with its session and cxid arrives")
     mutating func forwarding() throws {
         func proposal(_ session: Int64, _ cxid: Int32) -> Proposal {
             let header = TransactionHeader(
@@ -130,7 +130,7 @@ struct ClientPartsTests {
         #expect(forwarder.count == 0)
     }
 
-    @Test("An identity of a demanded scheme admits a connection; an unknown scheme ends it")
+    @Test("A login with a required scheme admits a connection, and a login with an unknown scheme closes it")
     mutating func authentication() throws {
         var options = ServerOptions()
         options.access.requiredSchemes = [.digest]

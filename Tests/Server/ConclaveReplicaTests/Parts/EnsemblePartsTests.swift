@@ -14,7 +14,7 @@ struct EnsemblePartsTests {
         return try EnsembleConfiguration(members: members, version: version)
     }
 
-    @Test("The log commits each transaction once, never goes back, and forgets what a cut has taken")
+    @Test("The replicated log commits each transaction once, never moves back, and forgets truncated transactions")
     func log() {
         var log = ReplicatedLog(
             endingAt: Proposal(1).zxid, recent: [Proposal(1)], acceptedEpoch: 1, currentEpoch: 1,
@@ -31,7 +31,7 @@ struct EnsemblePartsTests {
         #expect(committed == [2, 3] && log.lastLogged.counter == 2 && log.recent.count == 2)
     }
 
-    @Test("A write that waits for room on the link keeps its own bytes, not the buffer that it was received into")
+    @Test("A write that waits for the send window keeps only its own bytes, not the whole receive buffer")
     func waitingWrite() {
         let received = (0..<200).map { UInt8($0) }
         let session = SessionID(rawValue: 7)
@@ -48,7 +48,7 @@ struct EnsemblePartsTests {
         for case .request(let request, _) in later { #expect(request.body.buffer == Array(received[50..<100])) }
     }
 
-    @Test("A server is joining until a configuration in force lists it; a proposed one counts until it is overtaken")
+    @Test("A server is joining until an active configuration lists it, and a pending one counts until superseded")
     func membership() throws {
         var membership = Membership(of: 3, try list([1, 2, 3], version: 0), pending: nil, standaloneEnabled: false)
         membership.expect(try list([1, 2, 3, 4], version: 7))
@@ -58,7 +58,7 @@ struct EnsemblePartsTests {
         #expect(!membership.isJoining && membership.otherVoters == [1, 2])
     }
 
-    @Test("A decision waits for the end of a lease, also of one that may have been given before the start")
+    @Test("An election result waits until any lease has ended, including one possibly granted before a restart")
     func lease() {
         var options = EnsembleOptions(myID: 1)
         options.leaseMilliseconds = 20
@@ -71,7 +71,7 @@ struct EnsemblePartsTests {
         #expect(candidacy.decision?.leader == nil)
     }
 
-    @Test("Early connections are bounded in number and bytes, and the silent ones make room")
+    @Test("Early peer connections are limited in number and bytes, and a silent one is closed to make room")
     func earlyLinks() {
         var (links, actions) = (EarlyLinks(), [ReplicaAction]())
         let (most, one) = ([UInt8](repeating: 0, count: EarlyLinks.byteLimit), [UInt8(0)])
@@ -85,7 +85,7 @@ struct EnsemblePartsTests {
         #expect(closed == [1, 0])
     }
 
-    @Test("A copy of a leader keeps its role's data when the original goes on")
+    @Test("Closing the learner links of a copied leader state machine leaves the original unchanged")
     func rolesAreValues() throws {
         let (ring, leader, _) = try ReplicaRing.beating()
         let original = ring.nodes[Int(leader.rawValue) - 1]

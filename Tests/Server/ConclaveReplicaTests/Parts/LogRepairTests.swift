@@ -22,7 +22,7 @@ struct LogRepairTests {
         return healing.tick(now: .start)
     }
 
-    @Test("Only missing entries that fit the hole are taken; the last one starts the repair")
+    @Test("Log repair accepts only missing entries that fit the hole, and starts when the last one arrives")
     mutating func entries() {
         #expect(receive(4, bytes: 5) == nil)
         #expect(receive(2, bytes: 11) == nil)
@@ -32,7 +32,7 @@ struct LogRepairTests {
         if case .repair = receive(3, bytes: 4) {} else { Issue.record("the hole is not filled") }
     }
 
-    @Test("Unanswered questions back off, and the operator is told the last resort every minute")
+    @Test("Unanswered requests for missing log entries back off, and the operator is alerted every minute")
     mutating func backoff() {
         var (questions, alerts) = ([Int64](), [Int64]())
         for _ in 0..<30 {

@@ -54,7 +54,7 @@ struct RequestPartsTests {
         return try ReplyHeader(from: &reader)
     }
 
-    @Test("A client that has seen more than the server is turned away", arguments: [Int64(7), 8])
+    @Test("The handshake refuses a client that has seen a higher zxid than the server", arguments: [Int64(7), 8])
     mutating func ahead(seen: Int64) {
         receiveConnect(seen: seen)
         let accepted = handshake.accept(on: slot, as: .follower, &connections)
@@ -62,7 +62,7 @@ struct RequestPartsTests {
         #expect(connections[slot].isClosing == (seen == 8))
     }
 
-    @Test("A client waits for an expected leader, and is turned away if none comes")
+    @Test("A connect request waits for an expected leader, and is refused if none is elected in time")
     mutating func waiting() {
         handshake.expectLeader(withinMilliseconds: 100, now: .start)
         receiveConnect()
@@ -85,7 +85,9 @@ struct RequestPartsTests {
         #expect(done.contains(.command("ruok", connections[slot].id)))
     }
 
-    @Test("A request passes at the size limit; one byte more is refused, and the connection stays", arguments: [0, 1])
+    @Test(
+        "The request filter passes a request at the size limit, and refuses a longer one without closing",
+        arguments: [0, 1])
     mutating func size(excess: Int) throws {
         var (filter, authenticator) = (RequestFilter(options), Authenticator(options))
         let (write, bytes) = (request(.setData), options.sizes.requestBytes + excess)
@@ -95,7 +97,9 @@ struct RequestPartsTests {
         #expect(!connections[slot].isClosing)
     }
 
-    @Test("A read-only server lets reads pass and refuses writes", arguments: [OperationCode.getData, .setData])
+    @Test(
+        "The request filter of a read-only server passes reads and refuses writes",
+        arguments: [OperationCode.getData, .setData])
     mutating func readOnly(operation: OperationCode) throws {
         var (filter, authenticator) = (RequestFilter(options), Authenticator(options))
         let asked = request(operation)
@@ -104,7 +108,7 @@ struct RequestPartsTests {
         #expect(passes == (operation == .getData) && error == (passes ? nil : .notReadOnly))
     }
 
-    @Test("Only exists leaves a watch on a missing node, and that fires once", arguments: [true, false])
+    @Test("On a missing node, exists sets a watch that fires once, and getData sets no watch", arguments: [true, false])
     mutating func watches(isExists: Bool) throws {
         var (reads, writer) = (ReadProcessor(options), ByteWriter())
         let read: ClientRequest = isExists ? .exists(path: "/a", watch: true) : .getData(path: "/a", watch: true)

@@ -20,7 +20,7 @@ struct SnapshotterTests {
         return storage.requested()
     }
 
-    @Test("A snapshot is sealed only when the log has all that it holds")
+    @Test("A snapshot is sealed only after the log has synced every transaction in the snapshot")
     mutating func neverAheadOfLog() {
         var effects = TreeEffects()
         tree.apply(Proposal(1), effects: &effects)
@@ -35,7 +35,7 @@ struct SnapshotterTests {
         #expect(!snapshots.isRunning && storage.isAtRest)
     }
 
-    @Test("Without room on the disk a learner still gets its snapshot, at its own pace")
+    @Test("A learner still gets its snapshot when the disk is too full to store one")
     mutating func fullDisk() {
         let link = LinkID(rawValue: 7)
         snapshots.send(to: link)
@@ -49,7 +49,7 @@ struct SnapshotterTests {
         #expect(!snapshots.isWanted(now: .start) && snapshots.isWanted(now: Instant(milliseconds: 60_000)))
     }
 
-    @Test("A report about a snapshot that was given up does not move the next one")
+    @Test("A late report about an abandoned snapshot does not advance the next snapshot")
     mutating func lateReport() {
         _ = snapshots.begin(&tree, &storage)
         snapshots.abandon(&storage)

@@ -33,7 +33,7 @@ extension StorageScheduler {
 struct StorageSchedulerTests {
     var storage = StorageScheduler(StorageRules(), now: .start)
 
-    @Test("What comes during a sync goes with the next one, and passes no other step")
+    @Test("Appends that arrive during a sync are batched into the next sync, and overtake no other storage step")
     mutating func groupCommit() {
         storage.append(Proposal(1), now: .start)
         #expect(storage.requested() == ["append [1]"])
@@ -54,7 +54,7 @@ struct StorageSchedulerTests {
     }
 
     @Test(
-        "A batch ends at its limit, unless eight times as many wait",
+        "A log batch ends at its limit, but grows to an eighth of the waiting appends under a backlog",
         arguments: [(UInt32(23), "append [1, 2]"), (24, "append [1, 2, 3]")])
     func batchLimit(waiting: UInt32, expected: String) {
         var rules = StorageRules()
@@ -64,7 +64,7 @@ struct StorageSchedulerTests {
         #expect(storage.requested() == [expected])
     }
 
-    @Test("The history is not cut while a background job runs, and none begins until it has been cut")
+    @Test("A log truncation waits for a running background job, and no new job starts before the truncation ends")
     mutating func exclusion() {
         for server: ServerID in [2, 2, 3] { storage.search([.zero], for: server) }
         storage.startBackgroundJobs(mayPurge: true)

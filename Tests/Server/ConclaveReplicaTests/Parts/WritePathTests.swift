@@ -49,7 +49,7 @@ struct WritePathTests {
         #expect(effects.digestMismatch == nil && replayed.digest == pipelined.machine.tree.digest)
     }
 
-    @Test("Pending changes stay bounded, and right, when the pipeline never runs empty")
+    @Test("Pending changes stay correct and bounded in number when the write pipeline never drains")
     func sweeps() {
         let tree = DataTree()
         var pending = PendingChanges(on: tree)
@@ -75,7 +75,7 @@ struct WritePathTests {
         #expect(wrong == 0 && most < 4_200)
     }
 
-    @Test("A proposal keeps no more than one buffer's size of other transactions in front of it alive")
+    @Test("A proposal's buffer holds less than one buffer size of earlier transactions")
     func buffers() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -108,7 +108,7 @@ struct WritePathTests {
         #expect(server.tree.digest == tree.digest)
     }
 
-    @Test("The create of a quota's usage node is answered with the length that the client wrote, as by Apache's server")
+    @Test("Creating a quota's usage node returns the data length that the client wrote, as on Apache's server")
     func usageNode() throws {
         var server = MachineHarness()
         let client = try server.connect().id
@@ -120,7 +120,7 @@ struct WritePathTests {
         #expect(try reply.readStat().dataLength == 2)
     }
 
-    @Test("A multi with too many parts is a bad argument at a follower as at the leader")
+    @Test("A multi with too many operations fails with badArguments on a follower")
     func multiLimit() throws {
         var pair = LeaderAndLearner { $0.multiLimit = 1 }
         let (client, part) = (try pair.connect().id, ClientRequest.check(path: "/", version: -1))

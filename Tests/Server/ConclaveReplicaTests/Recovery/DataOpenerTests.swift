@@ -9,7 +9,7 @@ import Testing
 @Suite(.aside) struct DataOpenerTests {
     private var server = StandaloneStarts()
 
-    @Test("The clock's epoch keeps tokens below 2^53 until 2065, and never falls below the margin")
+    @Test("The first epoch, taken from the clock, keeps tokens below 2^53 until 2065 and exceeds any known epoch")
     func firstEpoch() {
         let endOf2064 = WallTime(milliseconds: 2_997_993_600_000)
         #expect(FirstEpoch.choose(above: nil, at: endOf2064) << 32 < 1 << 53)
@@ -19,7 +19,7 @@ import Testing
         #expect(FirstEpoch.choose(above: .max, at: WallTime(milliseconds: .max)) < Int32.max)
     }
 
-    @Test("A new history is announced once, begins in the clock's epoch, and keeps its numbering")
+    @Test("A new history is announced once, starts in an epoch taken from the clock, and keeps it across restarts")
     mutating func newHistory() throws {
         server.disk = try server.open().store.disk.afterCleanEnd()
         #expect(server.warnings.count == 1 && server.warnings[0].contains("begins a new history"))
@@ -28,8 +28,7 @@ import Testing
         #expect(try server.write("b").token == Zxid(epoch: 52_560, counter: 2) && server.warnings.isEmpty)
     }
 
-    @Test(
-        "Tokens rise after the loss of the folder at once, and after the loss of the volume once the clock has stepped")
+    @Test("Fencing tokens still rise after the data folder is lost, or after the volume is lost and time has passed")
     mutating func totalLoss() throws {
         let first = try server.write("a").token
         var other = server
@@ -41,7 +40,7 @@ import Testing
     }
 
     @Test(
-        "A decision that a crash interrupts anywhere is completed once, keeps the old log and raises the tokens",
+        "An operator's decision interrupted by a crash is completed once, keeps the old log and raises the tokens",
         arguments: [Decision.recover, .giveUp, .acceptLoss])
     mutating func crashes(decision: Decision) throws {
         try server.write("a")
@@ -63,7 +62,9 @@ import Testing
         }
     }
 
-    @Test("A decision for another history is dropped with a warning", arguments: Decision.allCases)
+    @Test(
+        "An operator's decision that was recorded for another history is dropped with a warning",
+        arguments: Decision.allCases)
     mutating func otherHistory(decision: Decision) throws {
         try server.write("a")
         try server.disk.record(decision)
@@ -77,7 +78,7 @@ import Testing
         #expect(server.warnings.count == 1 && server.warnings[0].contains("\(decision.rawValue) is dropped"))
     }
 
-    @Test("A decision about a running server lapses if the restart comes too late")
+    @Test("An operator's decision is dropped with a warning if the server restarts after the decision's deadline")
     mutating func lapsed() throws {
         try server.write("a")
         var (decisions, terms) = (PendingDecisions(dataDirectory: "/data", disk: server.disk), DecisionTerms())
@@ -88,7 +89,7 @@ import Testing
     }
 
     @Test(
-        "A refused start of a member's files changes none of them",
+        "A standalone start that refuses a member's incomplete files changes none of them",
         arguments: [Decision.continueAlone, .acceptLoss, .recover])
     mutating func refusedStart(decision: Decision) throws {
         server.disk = try ReplicaRing.written().disk(1).afterCleanEnd()

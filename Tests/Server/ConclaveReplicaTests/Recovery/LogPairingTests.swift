@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test("The logs can move anywhere and back, and every earlier configuration is refused with their place")
+    @Test("Logs can move to another directory, and a start with the previous directory fails and names the new one")
     mutating func moves() throws {
         var before = "/data"
         try server.write("a")
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test("A move that leaves out the newest log is refused")
+    @Test("A start is refused if the logs were moved to a new directory without the newest log")
     mutating func incompleteMove() throws {
         for name in ["a", "b"] { try server.write(name) }
         server.disk.lose(server.logs[1])
@@ -38,7 +38,7 @@ import Testing
         #expect(#expect(throws: StorageError.self) { try server.open(logs: "/logs") }?.code == .missing)
     }
 
-    @Test("A recovery without the volume of the logs is refused until the operator accepts their loss")
+    @Test("A recovery without the log volume is refused until the operator accepts the loss of the logs")
     mutating func unmounted() throws {
         try server.write("a", logs: "/logs")
         try server.disk.record(.recover)
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(
-        "The logs of another data directory are refused, whatever the decision",
+        "A start with the logs of another data directory is refused, whatever the operator has decided",
         arguments: [nil, Decision.recover, .acceptLoss])
     mutating func foreignLogs(decision: Decision?) throws {
         try server.write("a", logs: "/logs")
@@ -65,7 +65,7 @@ import Testing
         #expect(error?.description.contains("belong to another data directory") == true)
     }
 
-    @Test("A reader of the folder that the logs have left fails instead of finding nothing new")
+    @Test("A live data reader fails if the logs have moved out of its directory, instead of finding nothing new")
     mutating func reader() throws {
         try server.write("a")
         moveLogs(to: "/logs")

@@ -45,7 +45,7 @@ import Testing
     enum Loss: CaseIterable { case volume, folder, corruptLog }
 
     @Test(
-        "Members that have lost their data fetch the survivor's, whether or not they have met it before the command",
+        "After recover on the survivor, members that lost their data fetch its tree, and fencing tokens rise",
         arguments: [(Loss.volume, false), (.volume, true), (.folder, false), (.corruptLog, false)])
     mutating func lostMajority(loss: Loss, hasMet: Bool) throws {
         for id: ServerID in [1, 3] {
@@ -67,7 +67,7 @@ import Testing
         try expectHigherTokens()
     }
 
-    @Test("Emptied members leave a history that they began before the survivor started, if no client has used it")
+    @Test("Emptied members abandon their new history for the recovered member's if no client has used theirs")
     mutating func unusedHistory() throws {
         for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
         meet([1, 3])
@@ -77,7 +77,7 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
-    @Test("Emptied members keep a history in which a client has stored a node")
+    @Test("Emptied members keep their new history despite a recover if a client has stored a node in it")
     mutating func usedHistory() throws {
         for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
         meet([1, 3])
@@ -87,7 +87,9 @@ import Testing
         #expect(ring.serving == [1, 3] && ring.shows(7, at: 1) && ring.shows(6, at: 2))
     }
 
-    @Test("A stale member joins by itself and keeps its files, before or after the quorum", arguments: [false, true])
+    @Test(
+        "A stale member joins the recovered ensemble unaided and keeps its old log, whether it is early or late",
+        arguments: [false, true])
     mutating func staleMember(isLate: Bool) throws {
         try ring.crash(3) { $0 = SimulatedDisk() }
         try decide(.recover, on: 2)
@@ -97,7 +99,7 @@ import Testing
         try expectHigherTokens()
     }
 
-    @Test("A member with newer writes holds the recovered one back, until the command is run there too")
+    @Test("A member with newer writes blocks a recovered member until recover is run on the newer member too")
     mutating func newerMember() throws {
         try ring.crash(3) { $0 = SimulatedDisk() }
         try decide(.recover, on: 1)
@@ -114,7 +116,7 @@ import Testing
         try expectHigherTokens()
     }
 
-    @Test("A member with newer writes that returns after the recovery refuses to follow, and keeps its data in use")
+    @Test("A member with newer writes that returns after a recovery refuses to follow and keeps its data")
     mutating func lateNewerMember() throws {
         try ring.crash(3) { $0 = SimulatedDisk() }
         try decide(.recover, on: 1)
@@ -124,7 +126,7 @@ import Testing
         #expect(ring.serving == [1, 3] && ring.shows(6, at: 2) && ring.hasSaid(2, "does not follow it"))
     }
 
-    @Test("The command on a stale member does not stop the majority that still serves")
+    @Test("Running recover on a stale member does not stop the majority that still serves")
     mutating func healthyMajority() throws {
         meet([2, 3])
         try decide(.recover, on: 1)
@@ -135,7 +137,7 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
-    @Test("A member whose tree has a holder joins only a session timeout after the ensemble has last served")
+    @Test("A member with an ephemeral node joins a recovered history only a session timeout after it last served")
     mutating func holder() throws {
         meet(ring.ids)
         let leader = try #require(ring.leader)
@@ -152,7 +154,7 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
-    @Test("An emptied member of five follows the leader, although the command was run on another member by mistake")
+    @Test("An emptied member of five follows the leader, although recover was run on another member by mistake")
     mutating func mistakeAmongFive() throws {
         ring = try ReplicaRing.written(5)
         try decide(.recover, on: 1)
@@ -162,14 +164,14 @@ import Testing
         #expect(ring.serving == [2, 3, 4, 5] && ring.shows(5, at: 2))
     }
 
-    @Test("The command on two members with the same data ends in one ensemble")
+    @Test("Running recover on two members with the same data results in one ensemble")
     mutating func twice() throws {
         for id: ServerID in [2, 3] { try decide(.recover, on: id) }
         meet(ring.ids, milliseconds: 8_000)
         #expect(ring.allServe(1...6))
     }
 
-    @Test("After accept-loss on an emptied member, tokens exceed those that the intact member has missed")
+    @Test("After accept-loss on an emptied member, fencing tokens exceed even those that the stale member missed")
     mutating func acceptLoss() throws {
         for id: ServerID in [2, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
         try decide(.acceptLoss, on: 2)
@@ -187,7 +189,7 @@ import Testing
         #expect(ring.allServe(1...6) && ring.nodes[1].tree.lastProcessed.epoch == epoch)
     }
 
-    @Test("Members that remember having joined begin no history until every voter has answered")
+    @Test("Emptied members that remember having joined begin no new history until every voter has answered")
     mutating func remembersJoining() throws {
         for id in ring.ids {
             try ring.crash(id) { for path in $0.paths where path.hasPrefix(SimulatedDisk.folder) { $0.lose(path) } }

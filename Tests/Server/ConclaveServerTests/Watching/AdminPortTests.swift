@@ -12,7 +12,7 @@ import Testing
 @Suite(.live) struct AdminPortTests {
     private let root = WatchedServer.superUser
 
-    @Test("Every command answers with its name, and other requests with Apache's statuses")
+    @Test("Every admin command's answer includes its name, and other requests get Apache's HTTP status codes")
     func commands() async throws {
         try await WatchedServer.run { admin in
             for command in AdminCommand.allCases {
@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test("Requests that come together are answered in order, and HEAD without a body")
+    @Test("Pipelined HTTP requests are answered in order, and a HEAD request gets no body")
     func pipelining() async throws {
         try await WatchedServer.run("admin.commandURL=/") { admin in
             let answer = try admin.send("GET /dirs HTTP/1.1\n\nHEAD /isro HTTP/1.1\n\nGET /ruok HTTP/1.0\n\n")
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test("One connection past the limit ends the one that has been idle longest")
+    @Test("An HTTP connection beyond the limit closes the connection that has been idle longest")
     func connectionLimit() async throws {
         try await WatchedServer.run { admin in
             let idle = try (0..<HTTPLimits.connections.value).map { _ in try RawClient(port: admin.port) }
@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test("A silent connection is closed")
+    @Test("An idle HTTP connection is closed after admin.idleTimeout")
     func silence() async throws {
         try await WatchedServer.run("admin.idleTimeout=20") { admin in
             let client = try RawClient(port: admin.port)
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test("A server does without an HTTP port that is in use, and says so")
+    @Test("A server whose admin port is in use starts without that port and warns")
     func portInUse() async throws {
         try await WatchedServer.run { admin in
             var configuration = ServerConfiguration.temporary(dataDirectory: admin.folder + "/other")
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test("Metrics count what clients do")
+    @Test("The metrics count clients' connections, reads, writes and bytes, and can be filtered by name")
     func counts() async throws {
         try await WatchedServer.run("maxClientCnxns=1") { admin in
             let client = try RawClient.connected(port: admin.server.port)
@@ -94,7 +94,9 @@ import Testing
         }
     }
 
-    @Test("A list that takes several turns of the loop is whole and sorted", arguments: [0, 1])
+    @Test(
+        "The dump and wchc commands return complete, sorted lists even if they take several turns of the loop",
+        arguments: [0, 1])
     func longLists(more: Int) async throws {
         try await WatchedServer.run("forceSync=no") { admin in
             let client = try RawClient.connected(port: admin.server.port)
@@ -110,7 +112,7 @@ import Testing
         }
     }
 
-    @Test("Only the super user gets a snapshot, and not twice in a row")
+    @Test("The snapshot command serves only the super user, and rate-limits a second request")
     func snapshot() async throws {
         try await WatchedServer.run("admin.restore.enabled=false") { admin in
             try RawClient.connected(port: admin.server.port).create("/kept")
@@ -123,7 +125,7 @@ import Testing
         }
     }
 
-    @Test("A restore ends all sessions, keeps zxids growing and survives a restart; a damaged file changes nothing")
+    @Test("A restore ends all sessions, keeps zxids growing and survives a restart, and a damaged file is refused")
     func restore() async throws {
         try await WatchedServer.run("admin.rateLimiterIntervalInMS=0") { admin in
             let client = try RawClient.connected(port: admin.server.port)

@@ -6,7 +6,9 @@ import Testing
 @testable import ConclaveAdmin
 
 @Suite(.aside) struct ConsoleSearchTests {
-    @Test("Pages list every entry once and in order, however the entries come", arguments: [false, true])
+    @Test(
+        "Paging through a ranking lists every entry once and in order, whatever the input order",
+        arguments: [false, true])
     func pages(isDescending: Bool) {
         for count in 0...22 {
             for stride in [1, 7, 22] {
@@ -28,10 +30,10 @@ import Testing
         }
     }
 
-    @Test("A malformed cursor is refused", arguments: ["", "1", "x.1", "1.2.100", "1.2.g"])
+    @Test("A malformed page cursor is refused", arguments: ["", "1", "x.1", "1.2.100", "1.2.g"])
     func cursors(text: String) { #expect(SortKey(cursor: text) == nil) }
 
-    @Test("A pattern is found exactly where a plain search finds it, in either case")
+    @Test("A case-insensitive text pattern matches exactly the texts that a naive search finds")
     func patterns() {
         let word = { (number: Int) in String(number, radix: 2).utf8.dropFirst().map { $0 + 0x31 } }
         for wanted in (1..<32).map(word) {
@@ -43,7 +45,7 @@ import Testing
         }
     }
 
-    @Test("A line of cons is read, with any address; one that is cut is not")
+    @Test("A line of cons output with an IPv6 address is parsed and round-trips, and a truncated line is rejected")
     func contacts() throws {
         let line = Array(" /[::1]:5000[1](queued=0,recved=3,sent=3,sid=0xff00000000000001,lop=PING,est=7,to=4000)".utf8)
         var contact = try #require(SessionConnection(line: line[...]))
@@ -55,7 +57,7 @@ import Testing
 
     /// A letter for each server: up, down, unknown, or an observer that is up.
     @Test(
-        "The servers that a quorum cannot spare follow from votes, weights and groups",
+        "The servers that a quorum cannot afford to lose are computed from votes, weights and groups",
         arguments: [
             ("uuu", 0, "", "safe"), ("uud", 0, "", "12"), ("uudoo", 0, "", "12"), ("uu", 0, "", "12"),
             ("uuuud", 0, "", "safe"), ("uu?", 0, "", ""), ("uu?dd", 0, "", "123"), ("uuu", 3, "311", "1"),

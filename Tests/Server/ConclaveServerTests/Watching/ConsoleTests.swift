@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(
-        "The page holds each file but for its imports, and its policy lets that run",
+        "The console page inlines every CSS and script file, and its content security policy has their hash",
         arguments: [("css", "style"), ("js", "script")])
     func page(ending: String, tag: String) throws {
         let folder = URL(
@@ -43,7 +43,7 @@ import Testing
         #expect(policy.contains("\(tag)-src 'sha256-\(Base64.encode(SHA2.hash256(Array(content.utf8))))'"))
     }
 
-    @Test("No view and no command tells a name, data or a hash that the caller could not read as a client")
+    @Test("No console view or admin command reveals a name, data or a hash that ACLs hide from the caller")
     func accessLists() async throws {
         try await WatchedServer.run { admin in
             let client = try make(
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test("Where authentication is enforced, open nodes need a login too, and probes do not")
+    @Test("With authentication enforced, the console needs a login even for open nodes, but ruok does not")
     func enforced() async throws {
         try await WatchedServer.run("conclave.users=USERS\nsessionRequireClientSASLAuth=true") { admin in
             let proofs = [nil, anna, WatchedServer.superUser, "sasl anna:wrong", "sasl nobody:", "sasl anna:secret"]
@@ -97,7 +97,7 @@ import Testing
         }
     }
 
-    @Test("A write needs an identity, the right and the version; it is audited and leaves no session")
+    @Test("A console write needs a login, permission and the current version, is audited and leaves no session")
     func writes() async throws {
         try await WatchedServer.run("audit.enable=true") { admin in
             let client = try make([("/a", "", .creatorOnly)], admin)
@@ -116,7 +116,7 @@ import Testing
         }
     }
 
-    @Test("Only the super user sees identities or finds a session by one")
+    @Test("Only the super user can find a session by its identity, and the connection list shows no identities")
     func identities() async throws {
         try await WatchedServer.run { admin in
             let client = try make([], admin)
@@ -129,7 +129,7 @@ import Testing
         }
     }
 
-    @Test("Only the super user ends a session, and each try is audited")
+    @Test("Only the super user can end a session from the console, and failed attempts are audited too")
     func endSession() async throws {
         try await WatchedServer.run("audit.enable=true") { admin in
             let client = try make([("/held-1", "", .open)], admin)
@@ -150,7 +150,9 @@ import Testing
         }
     }
 
-    @Test("The console can be kept from writing, or be off", arguments: [("read", [200, 403]), ("off", [404, 404])])
+    @Test(
+        "The console refuses writes with conclave.console=read, and answers 404 with conclave.console=off",
+        arguments: [("read", [200, 403]), ("off", [404, 404])])
     func modes(mode: String, statuses: [Int]) async throws {
         try await WatchedServer.run("conclave.console=" + mode) { admin in
             let answers = try [admin.ask("/console/node"), admin.ask("/console/create?path=/a", as: anna, body: [])]

@@ -26,7 +26,7 @@ import Testing
         return found
     }
 
-    @Test("Requests and bodies are the same however the stream is cut")
+    @Test("HTTP requests and their bodies decode the same however the stream is split")
     func cuts() {
         let text = """
             POST /a%20b?x HTTP/1.1\r\ncontent-LENGTH:  3 \r\n\r\nonePOST /b HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r
@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test(
-        "What could be read in two ways, or in none, is refused",
+        "An ambiguous or malformed HTTP request is refused with status 400",
         arguments: [
             "Content-Length: -1", "Content-Length: +1", "Content-Length: 99999999999999999999", "Content-Length:",
             "Content-Length: 1\nContent-Length: 2", "Content-Length: 1\nTransfer-Encoding: chunked", "Host : a", "Host",
@@ -45,7 +45,7 @@ import Testing
         ])
     func refusals(lines: String) { #expect(decode("POST / HTTP/1.1\n\(lines)\n\n") == ["400"]) }
 
-    @Test("A head may have the limit, and no byte more")
+    @Test("An HTTP head of exactly the size limit is accepted, and a longer one is refused with status 431")
     func headLimit() {
         let head = { (bytes: Int) in "GET / HTTP/1.1\nA:" + String(repeating: "a", count: bytes - 19) + "\n\n" }
         #expect(decode(head(HTTPLimits.head.value)) == ["/ "])
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test(
-        "Browsers need a known name and the server's own page; agents on the network need neither",
+        "Browser requests need a known Host and the server's own Origin, and remote metrics scrapers need neither",
         arguments: [
             ("/metrics", "Host: any.example", false, true), ("/metrics", "Host: any.example", true, false),
             ("/metrics", "Host: any.example\nUser-Agent: Mozilla/5.0", false, false),
@@ -73,7 +73,9 @@ import Testing
         #expect((outcome != nil) == passes)
     }
 
-    @Test("An admin port for all addresses does not yet show them the console", arguments: [false, true])
+    @Test(
+        "An admin port on all addresses shows the console to other machines only with conclave.consoleFrom=any",
+        arguments: [false, true])
     func consoleFrom(isAsked: Bool) throws {
         let text =
             "dataDir=/d\nclientPort=1\nadmin.serverAddress=0.0.0.0\n" + (isAsked ? "conclave.consoleFrom=any" : "")
@@ -82,7 +84,7 @@ import Testing
         #expect(SocketAddress(host: "::1", port: 1).map { settings.showsConsole(to: $0) } == true)
     }
 
-    @Test("Other servers are asked at their listed port, or at the same one if they have a host of their own")
+    @Test("A peer is polled at its listed client port, or at this server's port if the peer has a host to itself")
     func peers() throws {
         let lines = ["a:1:2;7", "b:1:2;c:8", "d:1:2", "e:1:2", "e:3:4", "f:1:2;127.0.0.1:9"]
         let members = try lines.map { try EnsembleMember(id: ServerID(rawValue: 1), specification: $0) }
@@ -90,20 +92,20 @@ import Testing
         #expect(found == ["a:7", "c:8", "d:5", nil, nil, "f:9"])
     }
 
-    @Test("Averages have one to four decimals, and no exponent")
+    @Test("JSON numbers with a fraction have one to four decimals and no exponent")
     func decimals() {
         let values: [Double] = [0, 0.000_04, 0.000_1, 2.0 / 3, 1e12, .nan]
         #expect(values.json.indentedText == "[ 0.0, 0.0, 0.0001, 0.6667, 1000000000000.0, 0.0 ]")
     }
 
-    @Test("Text cannot leave its quotes")
+    @Test("JSON strings escape quotes, backslashes and control characters")
     func quoting() {
         let object: JSONObject = ["a\"": ["\\\n\u{1}\u{1F}é\"\u{301}"]]
         #expect(object.text == "{\n  " + #""a\"" : [ "\\\n\u0001\u001fé\""# + "\u{301}\" ]\n}")
     }
 
     @Test(
-        "The admin port is off unless a key asks for it",
+        "The admin port is off unless an admin key is set, and admin.enableServer=false keeps it off",
         arguments: [
             ("", nil), ("admin.enableServer=true", 8080), ("zookeeper.admin.serverPort=9", 9),
             ("admin.enableServer=false\nadmin.serverPort=9", nil), ("admin.commandURL=/x/", 8080),

@@ -12,7 +12,7 @@ struct HealthTests {
         return [health.livenessFailure == nil] + ready
     }
 
-    @Test("A server is ready if it serves with a quorum, and alive without one")
+    @Test("A server is ready only while it serves clients with a quorum, and is live even without a quorum")
     func roles() {
         for role in [ServingRole.standalone, .leader, .follower, .observer] {
             #expect(passes(role) == [true, true, true])
@@ -21,13 +21,13 @@ struct HealthTests {
         #expect(passes(.leader) { $0.leaderServesClients = false } == [true, false, true])
     }
 
-    @Test("A write may take thirty ticks, and no more")
+    @Test("A disk write that takes more than thirty ticks fails the liveness and readiness probes")
     func disk() {
         #expect(passes(.leader) { $0.writeMilliseconds = 3_000 } == [true, true, true])
         #expect(passes(.leader) { $0.writeMilliseconds = 3_001 } == [false, false, false])
     }
 
-    @Test("A pod lets a later one start, unless it has only just started or is catching up")
+    @Test("Ordered readiness passes while a later voter is down, unless the pod has just started or knows a leader")
     func ordered() {
         #expect(passes(.none) { $0.missesLaterVoter = true } == [true, false, true])
         #expect(passes(.none) { ($0.missesLaterVoter, $0.knowsLeader) = (true, true) } == [true, false, false])

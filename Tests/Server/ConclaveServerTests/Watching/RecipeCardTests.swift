@@ -25,7 +25,7 @@ import Testing
         try await until { try admin.ask("/console/recipes?path=" + path).text.contains(text) }
     }
 
-    @Test("The recipes for which the tool has no command are recognised as the library makes them")
+    @Test("The console recognises a partitioner, worker slots and a configuration set that the library has created")
     func libraryOnly() async throws {
         try await run { admin, client in
             let partitioner = Partitioner(client, at: "/p", member: "m", shares: ["p0"])
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test("A lease holds although an older node of its session waits, which would not be so with Curator's")
+    @Test("A semaphore's card counts a lease as held although an older node of the same session is waiting")
     func tasksOfOneSession() async throws {
         try await run { admin, client in
             let semaphore = DistributedSemaphore(client, at: "/s", limit: 1)
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test("An edit and a rollback extend the history, are audited, and write nothing if a part is refused")
+    @Test("A console edit or rollback extends a configuration's history, is audited, and is atomic when refused")
     func publishing() async throws {
         try await run { admin, client in
             let value = SharedConfiguration<String>(client, at: "/c", options: .init(historyLimit: 9))
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test("An edit adds nothing to a program's own sequential nodes in a child named history")
+    @Test("A console edit adds no entry to an application's own child node that happens to be named history")
     func foreignHistory() async throws {
         try await run { admin, client in
             try await client.create("/a", [])
@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test("A dead letter in Curator's layout goes back without its envelope")
+    @Test("Retrying a dead letter in Curator's format puts it back into the queue without its envelope")
     func retryingEnvelopes() async throws {
         try await run { admin, client in
             for path in ["/q", "/q-dead"] { try await client.create(path, []) }
@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test("A node that has taken the place of the one shown is neither changed nor deleted")
+    @Test("The console neither changes nor deletes a node that was recreated since it was shown")
     func replacedNode() async throws {
         try await run { admin, client in
             try await client.create("/a", [])
@@ -126,7 +126,7 @@ import Testing
         }
     }
 
-    @Test("Only a holder is revoked, as it was shown, by somebody who may write its node")
+    @Test("The console revokes only a current holder, and only for a caller who may write the holder's node")
     func revoking() async throws {
         try await run { admin, client in
             try await client.create("/l", [])
@@ -143,7 +143,7 @@ import Testing
         }
     }
 
-    @Test("Dead letters move once, up to the limit, and not while a consumer has them")
+    @Test("Retrying moves each dead letter once, up to a limit per request, and not while a consumer holds it")
     func retrying() async throws {
         try await run { admin, client in
             let dead = DistributedQueue<String>(client, at: "/q-dead")
@@ -161,7 +161,7 @@ import Testing
     }
 
     @Test(
-        "A card tells nothing of a part that is closed",
+        "A recipe's card reveals nothing from a node that the caller may not read",
         arguments: [
             ("/r/schedulers /r/control", "/r/state", #"{"timetable":"secret"}"#),
             ("/r/assigner", "/r/assignment", #"{"owners":{"a":"secret"}}"#), ("/r/runners", "/r/done", "secret"),

@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(
-        "Holders, waiters and the longest wait follow from the nodes",
+        "The recipe scan derives holders, waiters and the longest wait from each recipe's node layout",
         arguments: [
             ("/l */l/b-lock-#1 */l/a__lock__#2 /l/kept-#0", "lock 1 1 8000"),
             ("/l */l/__READ__#1 */l/__rlock__#2 */l/__WRIT__#3 */l/__READ__#4", "lock 2 2 7000"),
@@ -72,7 +72,7 @@ import Testing
     }
 
     @Test(
-        "A card tells the page what the names of its entries mean",
+        "A recipe's card reports the lock mode or the due time that an entry's node name encodes",
         arguments: [
             ("*/r/a__rlock__#1", #""isShared" : true"#), ("*/r/__WRIT__#1", #""isShared" : false"#),
             ("/r/queue-|000000FF|#1", #""due" : 255"#),
@@ -82,7 +82,9 @@ import Testing
         #expect(page(tree, survey(tree).result).text.contains(member))
     }
 
-    @Test("The one item that is due is found behind more than are looked at", arguments: [-1, 0, 3_000])
+    @Test(
+        "The recipe scan finds a queue's only due item even behind more items than the examination limit",
+        arguments: [-1, 0, 3_000])
     func longQueue(more: Int) {
         let count = HTTPLimits.contenders.value + more
         let tree = tree(["/q"] + (1...count).map { "/q/queue-|FFFFFFFF|#\($0)" } + ["/q/queue-|00000001|#9999"])
@@ -91,7 +93,7 @@ import Testing
         #expect(page(tree, result).text.contains("0000009999"))
     }
 
-    @Test("Of a long line all are counted, few are looked at, and a holder who came last is found")
+    @Test("The recipe scan counts all waiters of a long line, lists a limited number, and still finds the holder")
     func longLine() throws {
         let limit = HTTPLimits.contenders.value
         let tree = tree(["/l"] + (1...limit).map { "*/l/latch-#\($0)" } + ["*/l/latch-#0"])
@@ -100,7 +102,9 @@ import Testing
         #expect(standing.entries[0].node == tree.find("/l/latch-0000000000"))
     }
 
-    @Test("Many recipes take many slices and pages, and one past the limit is counted but not kept", arguments: [0, 1])
+    @Test(
+        "Many recipes are scanned in slices and paged, and a recipe beyond the limit is counted but not kept",
+        arguments: [0, 1])
     func many(more: Int) {
         let limit = HTTPLimits.recipes.value
         let tree = tree((0..<(limit + more)).flatMap { ["/\(10_000 + $0)", "*/\(10_000 + $0)/lock"] })
@@ -111,7 +115,7 @@ import Testing
         #expect(page(tree, result).text.hasSuffix("\"next\" : \"/\(10_000 + AuthorizedTreeView.cardLimit)\"\n}"))
     }
 
-    @Test("A path past the limit is not listed", arguments: [0, 1])
+    @Test("The recipe scan does not list a recipe whose path exceeds the length limit", arguments: [0, 1])
     func longPath(more: Int) {
         let path = "/" + String(repeating: "a", count: HTTPLimits.path.value - 1 + more)
         #expect(survey(tree([path, "*\(path)/lock"])).result.found.count == 1 - more)

@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveAdmin
 
 @Suite(.live) struct SamplerTests {
-    @Test("A measurement that hangs holds nobody up, is not begun again, and counts when it ends")
+    @Test("A measurement that hangs blocks no caller, is not started again, and is reported once it ends")
     func hanging() async throws {
         let loop = try EventLoop(name: "sampler")
         defer { loop.shutdown() }

@@ -88,7 +88,7 @@ import Testing
         ("1/a /b /c /d 1/b/lock 1/c/lock 1/d/lock-#0 1/d/lock-#1", "holds holds waits owns more"),
     ]
 
-    @Test("A session's name and roles follow from its nodes", arguments: layouts)
+    @Test("A session's name and its roles in recipes are derived from its ephemeral nodes", arguments: layouts)
     func roles(nodes: String, expected: String) throws {
         #expect(try describe(1...expected.split(separator: ",").count, in: nodes) == expected)
     }
@@ -106,7 +106,7 @@ import Testing
         #expect(try describe([1, count], in: parents + contenders) == expected)
     }
 
-    @Test("A long name is cut", arguments: [("", ""), ("x", "…")])
+    @Test("A session name beyond the length limit is truncated with an ellipsis", arguments: [("", ""), ("x", "…")])
     func longName(excess: String, ending: String) throws {
         let name = String(repeating: "é", count: SessionDescriber.nameLimit)
         #expect(try describe([1], in: "/l 1/l/lock=\(name)\(excess)") == "\(name)\(ending) holds")

@@ -6,7 +6,7 @@ import Testing
 @Suite struct WaitGraphTests {
     /// `a:12:3` is a lock that the sessions 1 and 2 hold and 3 waits for. A capital letter is a semaphore.
     @Test(
-        "Chains follow holders that wait, and only a cycle that no release can break is a deadlock",
+        "The wait graph follows holders that wait, and reports a deadlock only for a cycle that no release breaks",
         arguments: [
             ("a:1:2", ""), ("a:1:1", ""), ("b:3:2 a:2:1", "1a2 2b3"), ("a:1:2 b:2:1", "2a1 1b2!"),
             ("a:1:3 b:2:1 c:3:2", "3a1 1b2 2c3!"), ("a:31:2 b:2:1", "2a1 1b2!"), ("A:31:2 b:2:1", "2A1 1b2"),
@@ -26,7 +26,7 @@ import Testing
         #expect(found.joined(separator: ", ") == expected)
     }
 
-    @Test("One party past the limit is told", arguments: [0, 1])
+    @Test("The wait graph is marked as truncated when it gets one party more than its limit", arguments: [0, 1])
     func limit(more: Int) {
         var graph = WaitGraph()
         graph.add("/a", holders: [party(0)], waiters: (1..<(HTTPLimits.waits.value + more)).map(party), needsAll: true)

@@ -1,6 +1,6 @@
 """Configuration files with odd lines: what Apache's server takes, Conclave's must take too.
 
-The exception is a line that asks for protection and has no effect, which ProtectionTests covers.
+The exception is a line that asks for protection and has no effect, which SecuritySettingTests covers.
 """
 
 import queue

@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 @Suite("Lists of children")
-struct ListingTests {
+struct ChildListTests {
     @Test(
         "Cached lists of children match the tree after every random change, for any cache size",
         arguments: [0, 600, 8 << 20])

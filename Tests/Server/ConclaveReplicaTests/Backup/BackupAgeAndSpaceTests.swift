@@ -7,7 +7,7 @@ import ConclaveTree
 import Testing
 
 @Suite("The age of a backup, and its disk space")
-struct BackupUpkeepTests {
+struct BackupAgeAndSpaceTests {
     @Test("A backup's newest moment is the last time that can be restored, and excludes uncommitted proposals")
     func newestMoment() throws {
         var world = try BackupWorld(epoch: 1)

@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// Writes that cannot be decoded, at a follower. An Apache leader from 3.9 on commits nothing more when it gets one.
-struct UnreadableWriteTests {
+struct MalformedWriteTests {
     private static let writes: [OperationCode] = [
         .create, .create2, .createContainer, .createTTL, .delete, .setData, .setACL, .multi, .reconfig,
         .deleteContainer,

@@ -6,7 +6,7 @@ import Testing
 
 /// Files with which Apache ZooKeeper 3.9.5 starts.
 @Suite("Apache's keys")
-struct GuideTests {
+struct ApacheConfigurationKeyTests {
     private func parse(_ line: String) throws -> (configuration: ServerConfiguration, warnings: [String]) {
         try ServerConfiguration.parse(text: "dataDir=/d\nclientPort=2181\n\(line)", file: "zoo.cfg")
     }

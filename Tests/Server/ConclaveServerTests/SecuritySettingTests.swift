@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveServer
 
 @Suite("Settings that protect a server", .aside)
-final class ProtectionTests {
+final class SecuritySettingTests {
     enum Source: CaseIterable { case file, variable, imageVariable, javaOption, program }
 
     private static let protectingKeys = ConfigurationKey.all.filter { $0.protection != nil }

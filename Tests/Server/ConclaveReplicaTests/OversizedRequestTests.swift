@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// Oversized requests are refused, and an accepted request never exceeds a limit in a later step.
-struct OversizeTests {
+struct OversizedRequestTests {
     private func options(_ requestBytes: Int, extraBytes: Int? = nil) -> ServerOptions {
         var options = ServerOptions()
         options.sizes = SizeLimits(requestBytes: requestBytes, extraBytes: extraBytes)

@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveServer
 
 @Suite("Files of an ensemble")
-struct EnsembleFileTests {
+struct DynamicConfigurationFileTests {
     private let directory: TemporaryDirectory
     private var main: String { path("zoo.cfg") }
 

@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// The parts that a request passes before the commit pipeline, each alone on one connection.
-struct RequestPartsTests {
+struct HandshakeAndRequestFilterTests {
     let options = ServerOptions()
     var connections: ConnectionTable
     var handshake: Handshake

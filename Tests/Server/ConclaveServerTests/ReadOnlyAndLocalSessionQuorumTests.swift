@@ -7,7 +7,7 @@ import Testing
 
 /// Read-only mode and local sessions with real sockets, disks and clients.
 @Suite("Read-only mode and local sessions in a local quorum", .live)
-struct LocalQuorumModesTests {
+struct ReadOnlyAndLocalSessionQuorumTests {
     private static let readOnly: ZooKeeperClient.Options = {
         var options = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
         options.allowsReadOnly = true

@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// The parts of the client side, without the machine that joins them.
-struct ClientPartsTests {
+struct ConnectionAndSessionStateTests {
     let session = SessionID(rawValue: 5)
     var connections = ConnectionTable(ServerOptions(), lastApplied: .zero, now: .start)
     var pipeline = CommitPipeline(DataTree(), ServerOptions(), wall: WallTime(milliseconds: 0))

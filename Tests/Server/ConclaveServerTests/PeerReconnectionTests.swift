@@ -6,7 +6,7 @@ import Testing
 /// A server reacts to a lost or refused peer connection at once, without waiting for a timer. The tick is a hundred
 /// seconds, so a test would time out if the server waited for it.
 @Suite("Reconnecting to other servers", .live)
-struct PromptnessTests {
+struct PeerReconnectionTests {
     @Test("A follower redials at once when its leader closes the connection before sending anything")
     func closedWithoutAWord() async throws {
         try await ScriptedPeer.with { peer in

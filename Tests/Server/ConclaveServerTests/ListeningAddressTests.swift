@@ -8,7 +8,7 @@ import Testing
 
 /// Where a server listens.
 @Suite("Listening addresses", .live)
-struct AddressTests {
+struct ListeningAddressTests {
     @Test("A server that listens on a host name accepts connections at every address of that name")
     func name() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-address")

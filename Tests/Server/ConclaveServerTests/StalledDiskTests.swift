@@ -8,7 +8,7 @@ import Testing
 
 /// Real servers whose disks stand still. A tick has 100 ms, syncLimit is 20 ticks.
 @Suite("Stalled disks", .live)
-struct StandingDiskTests {
+struct StalledDiskTests {
     /// Writes of 100 KB each, several at a time.
     private func write(_ count: Int, with client: ZooKeeperClient) async throws {
         let data = [UInt8](repeating: 7, count: 100_000)

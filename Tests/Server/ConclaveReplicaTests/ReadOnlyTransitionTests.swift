@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// When a member of an ensemble enters and leaves read-only mode (ClientProtocol.md, section 12).
-struct ReplicaReadOnlyTests {
+struct ReadOnlyTransitionTests {
     @Test(
         "A member without a leader turns read-only after two seconds, or after one tick if that is longer",
         arguments: [(100, 2000), (2000, 2000), (3000, 3000)] as [(Int64, Int64)])

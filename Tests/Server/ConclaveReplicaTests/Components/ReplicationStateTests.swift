@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-struct EnsemblePartsTests {
+struct ReplicationStateTests {
     private func list(_ ids: [ServerID], version: Int64) throws -> EnsembleConfiguration {
         let members = ids.map {
             EnsembleMember(

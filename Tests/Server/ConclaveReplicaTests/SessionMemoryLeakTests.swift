@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// Finished operations and ended sessions leave nothing behind in a server.
-struct SteadyMemoryTests {
+struct SessionMemoryLeakTests {
     /// Counts the elements of every collection in a value, by the path of properties that leads to the collection.
     private static func count(_ value: Any, at path: String, into counts: inout [String: Int]) {
         let mirror = Mirror(reflecting: value)

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 /// Three servers shrink to one, which takes writes. Then the other two return on their old disks.
-@Suite(.aside) struct SuccessionTests {
+@Suite(.aside) struct ContinueAloneTests {
     private var ring: ReplicaRing
 
     init() throws {

@@ -11,7 +11,7 @@ import Testing
 
 /// The file descriptors that a server reserves, and its behaviour on a full disk.
 @Suite("Running out of descriptors and disk space", .live)
-struct ReserveTests {
+struct ResourceExhaustionTests {
     @Test(
         "An eighth of the file descriptors, at most 64, is reserved for storage, and as many for peers",
         arguments: [(0, 0), (128, 16), (512, 64), (1 << 20, 64), (Int.max, 64)])

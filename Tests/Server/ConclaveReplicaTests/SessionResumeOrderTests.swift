@@ -4,7 +4,7 @@ import Testing
 
 @testable import ConclaveReplica
 
-struct ReturningSessionTests {
+struct SessionResumeOrderTests {
     @Test(
         "A client that reuses an xid on another learner does not get the result of its earlier write",
         arguments: [ServingRole.follower, .observer])

@@ -3,7 +3,7 @@ import ConclaveReplica
 import Testing
 
 /// Servers without a database, which `db.autocreate=false` prevents from creating an empty one.
-struct BlankServerTests {
+struct MissingDatabaseTests {
     @Test("Servers without a database help elect no leader, but follow a leader that the others have elected")
     func votes() throws {
         var ring = try ReplicaRing(3, apart: false, blank: [2, 3])

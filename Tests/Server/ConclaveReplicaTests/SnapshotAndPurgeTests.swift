@@ -5,7 +5,7 @@ import ConclaveWire
 import Testing
 
 /// When snapshots and purges are due, and that writes wait neither for them nor for a follower's log read.
-struct UpkeepTests {
+struct SnapshotAndPurgeTests {
     private var ring: ReplicaRing
     private let leader: ServerID
     private let client: ConnectionID

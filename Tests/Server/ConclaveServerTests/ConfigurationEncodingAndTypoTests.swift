@@ -8,7 +8,7 @@ import Testing
 
 /// Files as other editors save them and as people type them.
 @Suite("Encodings and typing mistakes in configuration files")
-struct EditorTests {
+struct ConfigurationEncodingAndTypoTests {
     private let lines = ["# A server", "dataDir=/d", "clientPort=2190", "tickTime=500"]
 
     private func parse(_ bytes: some Sequence<UInt8>) throws -> (configuration: ServerConfiguration, warnings: [String])

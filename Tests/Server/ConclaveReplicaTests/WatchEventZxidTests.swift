@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// Events name the transaction that has fired them.
-struct EventZxidTests {
+struct WatchEventZxidTests {
     /// The zxids in the headers of the events that a connection has got.
     private static func zxids(_ id: ConnectionID, _ server: inout MachineHarness) throws -> [Zxid] {
         var zxids: [Zxid] = []

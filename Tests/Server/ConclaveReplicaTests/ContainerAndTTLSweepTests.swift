@@ -6,7 +6,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// How a server deletes empty containers and expired TTL nodes.
-struct NodeSweepTests {
+struct ContainerAndTTLSweepTests {
     private struct Scene {
         var server: MachineHarness
         let client: ConnectionID

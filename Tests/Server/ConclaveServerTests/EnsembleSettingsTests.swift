@@ -4,7 +4,7 @@ import ConclaveServer
 import Testing
 
 @Suite("Configuration of an ensemble")
-struct EnsembleTextTests {
+struct EnsembleSettingsTests {
     private func parse(_ text: String) throws -> (configuration: ServerConfiguration, warnings: [String]) {
         try ServerConfiguration.parse(text: text, file: "zoo.cfg")
     }

@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveReplica
 
 @Suite("Authentication, open ACLs and the audit log")
-struct AccessTests {
+struct AuthenticationAndAuditTests {
     private func harness(_ change: (inout AccessOptions) -> Void) -> MachineHarness {
         var options = ServerOptions()
         options.access.logins = ["bob", "root", "super"].map { Login(user: $0, password: "secret") }

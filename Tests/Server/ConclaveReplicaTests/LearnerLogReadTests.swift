@@ -9,7 +9,7 @@ import Testing
 ///
 /// Any connection to the quorum port can claim to be such a learner. If each of them got its disk read at once, the
 /// server would exceed its limit of storage requests and trap. `Tests/Interop/run peers-fire` covers real processes.
-struct HistoryQuestionTests {
+struct LearnerLogReadTests {
     /// A leader whose history ends at 1:5, none of it in memory, and its actions so far.
     private struct Lone {
         var node: ReplicaMachine

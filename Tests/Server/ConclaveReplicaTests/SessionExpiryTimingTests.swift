@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveReplica
 
 /// A silent session ends after its timeout, and at most 100 ms later.
-struct PunctualExpiryTests {
+struct SessionExpiryTimingTests {
     private static let read = ClientRequest.exists(path: "/", watch: false)
 
     @Test(

@@ -108,7 +108,7 @@ struct HandshakeAndRequestFilterTests {
         #expect(passes == (operation == .getData) && error == (passes ? nil : .notReadOnly))
     }
 
-    @Test("On a missing node, exists sets a watch that fires once, and getData sets no watch", arguments: [true, false])
+    @Test("On a missing node, exists sets a watch that fires once, and getData sets none", arguments: [true, false])
     mutating func watches(isExists: Bool) throws {
         var (reads, writer) = (ReadProcessor(options), ByteWriter())
         let read: ClientRequest = isExists ? .exists(path: "/a", watch: true) : .getData(path: "/a", watch: true)

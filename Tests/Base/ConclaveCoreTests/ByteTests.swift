@@ -2,7 +2,7 @@ import ConclaveCore
 import Testing
 
 struct ByteTests {
-    @Test("What the writer writes the reader reads, and nothing more")
+    @Test("ByteReader reads back every type that ByteWriter wrote, and throws at the end of the bytes")
     func roundTrip() throws {
         var writer = ByteWriter()
         writer.writeByte(7)
@@ -24,7 +24,7 @@ struct ByteTests {
         #expect(throws: DecodingError.truncated) { try reader.readByte() }
     }
 
-    @Test("Integers are big-endian")
+    @Test("ByteWriter writes integers in big-endian order")
     func order() {
         var writer = ByteWriter()
         writer.writeInt32(0x0102_0304)
@@ -32,13 +32,13 @@ struct ByteTests {
         #expect(writer.bytes == [1, 2, 3, 4, 1, 2, 3, 4, 5, 6, 7, 8])
     }
 
-    @Test("A range ends the reader, whatever lies behind it")
+    @Test("A ByteReader that is limited to a range refuses a buffer that extends past the range")
     func ranges() throws {
         var reader = ByteReader([0, 0, 0, 5, 1, 2, 3, 4, 5], in: 0..<8)
         #expect(throws: DecodingError.badLength(5)) { try reader.readBuffer() }
     }
 
-    @Test("Lengths that cannot be right are refused before anything is allocated")
+    @Test("ByteReader refuses a length below -1 and a count that the remaining bytes cannot hold")
     func lengths() throws {
         var negative = ByteReader([0xFF, 0xFF, 0xFF, 0xFE])
         #expect(throws: DecodingError.badLength(-2)) { try negative.readRange() }
@@ -48,7 +48,7 @@ struct ByteTests {
         #expect(try none.readCount(minimumElementBytes: 4) == 0)
     }
 
-    @Test("An opened length is filled in")
+    @Test("ByteWriter fills in a reserved length prefix with the number of bytes written after it")
     func openLength() {
         var writer = ByteWriter()
         let start = writer.openLength()
@@ -57,7 +57,7 @@ struct ByteTests {
         #expect(writer.bytes == [0, 0, 0, 2, 9, 9])
     }
 
-    @Test("The queue keeps its order across growth and reuse")
+    @Test("RingBuffer keeps first-in, first-out order as it grows and wraps around")
     func ringBuffer() {
         var queue = RingBuffer<Int>()
         var model: [Int] = []
@@ -74,7 +74,7 @@ struct ByteTests {
         #expect(Array(queue) == model)
     }
 
-    @Test("A zxid's counter is never used up within its epoch")
+    @Test("A zxid has no successor just before its counter is exhausted, and zxids and session ids print in hex")
     func zxid() {
         #expect(Zxid(epoch: 3, counter: 7).successor == Zxid(epoch: 3, counter: 8))
         #expect(Zxid(epoch: 3, counter: .max - 1).successor == nil)

@@ -4,7 +4,7 @@ import Testing
 struct ChecksumTests {
     private static let message = Array("123456789".utf8)
 
-    @Test("CRC-32 gives the check value of its catalogue entry, whatever the pieces")
+    @Test("CRC-32 gives the standard check value wherever the input is split")
     func crc() {
         for cut in 0...Self.message.count {
             var crc = CRC32()
@@ -15,7 +15,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("CRC-32 of a stat is that of its big-endian fields")
+    @Test("The CRC-32 of a stored stat equals the CRC-32 of its fields in big-endian encoding")
     func crcOfStat() {
         var random = SeededRandom(seed: 1)
         for _ in 0..<20 {
@@ -36,7 +36,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("Both checksums are the same in long steps as byte by byte, at every length")
+    @Test("CRC-32 and Adler-32 give the same result for a whole buffer as byte by byte, at every length")
     func steps() {
         var random = SeededRandom(seed: 2)
         var (bytes, slowCRC, slowAdler) = ([UInt8](), CRC32(), Adler32())
@@ -52,7 +52,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("Paths of every length differ if one byte does")
+    @Test("Node paths with the same bytes are equal, and paths that differ in any one byte are not")
     func paths() {
         for count in 1...33 {
             let path = NodePath(utf8: (0..<count).map { UInt8($0) })
@@ -65,7 +65,7 @@ struct ChecksumTests {
         }
     }
 
-    @Test("Adler-32 gives the value of the standard's example and survives long runs of high bytes")
+    @Test("Adler-32 matches a known value, and does not overflow on a long run of 0xFF bytes")
     func adler() {
         let name = Array("Wikipedia".utf8)
         #expect(Adler32.checksum(name.span) == 0x11E6_0398)
@@ -79,7 +79,7 @@ struct ChecksumTests {
         #expect(Adler32.checksum(high.span) == UInt32(naive.high << 16 | naive.low))
     }
 
-    @Test("SHA-1 gives the values of its standard")
+    @Test("SHA-1 matches the standard's test vectors")
     func sha1() {
         func hex(_ text: String) -> String {
             SHA1.hash(Array(text.utf8)).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
@@ -91,7 +91,7 @@ struct ChecksumTests {
                 == "84983e441c3bd26ebaae4aa1f95129e5e54670f1")
     }
 
-    @Test("SHA-2 gives the values of its standard, also where the length does not fit behind the message")
+    @Test("SHA-256, SHA-384 and SHA-512 match known digests, also when the padding needs an extra block")
     func sha2() {
         func hex(_ bytes: [UInt8]) -> String {
             bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
@@ -122,7 +122,9 @@ struct ChecksumTests {
             ])
     }
 
-    @Test("Base64 pads", arguments: [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foobar", "Zm9vYmFy")])
+    @Test(
+        "Base64 encodes the standard's test vectors with the correct padding",
+        arguments: [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foobar", "Zm9vYmFy")])
     func base64(plain: String, encoded: String) {
         #expect(Base64.encode(Array(plain.utf8)) == encoded)
     }

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Errors")
 struct ErrorTests {
-    @Test("A cancellation is known by one name, whoever throws it")
+    @Test("isCancellation is true for CancellationError and the cancelled code, and false for the closed code")
     func cancellation() {
         let errors: [any Error] = [CancellationError(), ZooKeeperError(.cancelled), ZooKeeperError(.closed)]
         #expect(errors.map(\.isCancellation) == [true, true, false])

@@ -1,9 +1,9 @@
 import ConclaveCore
 import Testing
 
-@Suite("Events")
+@Suite("Event messages and levels")
 struct EventTests {
-    @Test("Control characters are shown, whatever wrote them; lines stay only where they are wanted")
+    @Test("Control characters in text are made visible, and tabs and newlines are kept only on request")
     func visible() {
         #expect("plain text ~".visible() == "plain text ~")
         #expect("a\tb\nc\r\u{0}\u{1B}\u{7F}".visible() == "a^Ib^Jc^M^@^[^?")
@@ -12,6 +12,6 @@ struct EventTests {
         #expect(ServerEvent(.info, "a\nb").message == "a^Jb")
     }
 
-    @Test("Levels grow with how much they matter")
+    @Test("Event levels compare in the order in which they are declared")
     func levels() { #expect(EventLevel.allCases == EventLevel.allCases.sorted()) }
 }

@@ -21,7 +21,7 @@ struct PathTests {
         return try Data(contentsOf: folder.appending(path: "Vectors/computed.json"))
     }
 
-    @Test("Digest identities are the reference's")
+    @Test("Digest identities match those computed by Apache ZooKeeper")
     func digestIdentities() throws {
         // The file also lists paths with lone surrogates, which no JSON decoder takes; only this part is decoded here.
         let text = String(decoding: try Self.computed(), as: UTF8.self)
@@ -35,7 +35,7 @@ struct PathTests {
         }
     }
 
-    @Test("The reference's list of valid and invalid paths is judged alike")
+    @Test("Path validation accepts and rejects the same paths as Apache ZooKeeper")
     func validation() throws {
         let text = String(decoding: try Self.computed(), as: UTF8.self)
         let line = try Regex(#"\{"path":"([^"]*)","valid":(true|false)\}"#)
@@ -83,12 +83,12 @@ struct PathTests {
         return bytes
     }
 
-    @Test("Bytes that are not UTF-8 make no path", arguments: [[0xFF], [0xC3], [0xC0, 0x80], [0xE0, 0x80, 0x80]])
+    @Test("A path that is not valid UTF-8 is rejected", arguments: [[0xFF], [0xC3], [0xC0, 0x80], [0xE0, 0x80, 0x80]])
     func notUTF8(bytes: [UInt8]) {
         #expect(NodePath(utf8: Array("/a".utf8) + bytes).violation == .notUTF8)
     }
 
-    @Test("Parent, name and children of paths")
+    @Test("A node path gives its parent and its name, and appends a child's name")
     func parts() {
         #expect(NodePath("/a/b").parent == "/a")
         #expect(NodePath("/a").parent == .root)

@@ -15,20 +15,20 @@ struct CapturedFramesTests {
         return try RequestHeader(from: &reader).operation
     }
 
-    @Test("The vectors are all there")
+    @Test("All 83 client frames and 10 SASL frames captured from Apache ZooKeeper are loaded")
     func count() {
         #expect(Vectors.clientFrames.count == 83)
         #expect(Vectors.saslFrames.count == 10)
     }
 
-    @Test("Requests come back byte for byte, whole, cut, embedded and with every byte changed")
+    @Test("Captured requests round-trip byte for byte, and truncated or corrupted copies are handled safely")
     func requests() throws {
         for exchange in exchanges where !exchange.isConnect && !Self.oneWay.contains(exchange.name) {
             try Handling.all(.request(exchange.name, payload(exchange.request)))
         }
     }
 
-    @Test("Replies come back byte for byte, whole, cut, embedded and with every byte changed")
+    @Test("Captured replies round-trip byte for byte, and truncated or corrupted copies are handled safely")
     func replies() throws {
         for exchange in exchanges where !exchange.isConnect {
             guard let response = exchange.response else { continue }
@@ -36,7 +36,7 @@ struct CapturedFramesTests {
         }
     }
 
-    @Test("Notifications come back byte for byte, and the server's way of writing them gives the same")
+    @Test("Captured watch notifications round-trip byte for byte, and writeEventFrame produces the same bytes")
     func events() throws {
         let frames = exchanges.flatMap(\.events)
         #expect(frames.count == 14)
@@ -52,7 +52,7 @@ struct CapturedFramesTests {
         }
     }
 
-    @Test("Connect requests and responses come back byte for byte, with the read-only byte and without")
+    @Test("Captured connect requests and responses round-trip byte for byte, with and without the read-only byte")
     func connects() throws {
         for exchange in exchanges where exchange.isConnect {
             let request = payload(exchange.request)
@@ -66,14 +66,14 @@ struct CapturedFramesTests {
         }
     }
 
-    @Test("The answer to a lost session is the captured one")
+    @Test("The connect response for a closed session matches the one captured from Apache ZooKeeper")
     func sessionGone() throws {
         let exchange = try #require(exchanges.first { $0.name == "connect-closed-session" })
         #expect(
             written { $0.writeConnectFrame(.sessionGone(readOnly: false)) } == bytes(try #require(exchange.response)))
     }
 
-    @Test("What cannot come back is refused or read as the reference reads it")
+    @Test("A captured request with an unknown operation or a short body is refused, and a null ACL reads as empty")
     func oneWayRequests() throws {
         func request(_ name: String) throws -> ClientRequest {
             let exchange = try #require(exchanges.first { $0.name == name })
@@ -87,7 +87,7 @@ struct CapturedFramesTests {
         #expect(try request("create-null-acl") == .create(create))
     }
 
-    @Test("A failed multi has a header without an error and an error for every part")
+    @Test("The captured reply to a failed multi has no error in its header and an error result for each operation")
     func failedMulti() throws {
         let exchange = try #require(exchanges.first { $0.name == "multi-fail" })
         var reader = ByteReader(payload(try #require(exchange.response)))
@@ -98,7 +98,7 @@ struct CapturedFramesTests {
         #expect(failure == (1, .badVersion))
     }
 
-    @Test("All frames of a connection, one byte at a time, come out of the decoder as they went in")
+    @Test("The frame decoder returns every captured frame unchanged when it is fed one byte at a time")
     func byteByByte() throws {
         let frames = exchanges.flatMap {
             [bytes($0.request)] + $0.events.map(bytes) + ($0.response.map { [bytes($0)] } ?? [])
@@ -113,7 +113,7 @@ struct CapturedFramesTests {
         #expect(decoder.pendingBytes == 0)
     }
 
-    @Test("The path and the flag of a read are found in place")
+    @Test("Reading the path and watch flag of getData and exists in place agrees with decoding the whole request")
     func inPlace() throws {
         for exchange in exchanges where exchange.name.hasPrefix("getData") || exchange.name.hasPrefix("exists") {
             var decoder = FrameDecoder()

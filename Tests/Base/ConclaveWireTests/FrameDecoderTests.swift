@@ -3,7 +3,7 @@ import ConclaveWire
 import Testing
 
 struct FrameDecoderTests {
-    @Test("A frame of the limit passes, one more byte does not")
+    @Test("The frame decoder accepts a frame at its size limit and refuses a frame one byte longer")
     func limit() throws {
         var decoder = FrameDecoder(maximumBytes: 10)
         decoder.append(([0, 0, 0, 10] + [UInt8](repeating: 7, count: 10)).span)
@@ -13,7 +13,7 @@ struct FrameDecoderTests {
         #expect(throws: FramingError.tooLong(11)) { try decoder.nextFrame() }
     }
 
-    @Test("The default limit is the reference's")
+    @Test("The frame decoder's default size limit is 1,048,575 bytes, as in Apache ZooKeeper")
     func defaultLimit() throws {
         var decoder = FrameDecoder()
         decoder.append([0x00, 0x0F, 0xFF, 0xFF].span)
@@ -23,7 +23,7 @@ struct FrameDecoderTests {
         #expect(throws: FramingError.tooLong(1_048_576)) { try decoder.nextFrame() }
     }
 
-    @Test("A negative length is refused; four-letter words are lengths that are too long")
+    @Test("The frame decoder refuses a negative length and a four-letter word, and keeps the word's bytes")
     func badLengths() throws {
         var decoder = FrameDecoder()
         decoder.append([0xFF, 0xFF, 0xFF, 0xFF].span)
@@ -34,7 +34,7 @@ struct FrameDecoderTests {
         #expect(word.buffer.prefix(4) == Array("ruok".utf8)[...])
     }
 
-    @Test("A frame without a payload is a frame")
+    @Test("The frame decoder returns an empty frame and the frame that follows it")
     func empty() throws {
         var decoder = FrameDecoder()
         decoder.append([0, 0, 0, 0, 0, 0, 0, 1, 9].span)
@@ -43,7 +43,7 @@ struct FrameDecoderTests {
         #expect(try decoder.nextFrame() == nil)
     }
 
-    @Test("Nothing and parts of a length are no frame")
+    @Test("The frame decoder returns no frame for empty input or an incomplete length prefix")
     func incomplete() throws {
         var decoder = FrameDecoder()
         #expect(try decoder.nextFrame() == nil)
@@ -55,7 +55,7 @@ struct FrameDecoderTests {
         #expect(try decoder.nextFrame() == nil)
     }
 
-    @Test("Frames in pieces of any size come out whole", arguments: 1...20)
+    @Test("The frame decoder reassembles frames that arrive in pieces of random size", arguments: 1...20)
     func pieces(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var stream: [UInt8] = []
@@ -86,7 +86,7 @@ struct FrameDecoderTests {
         #expect(decoder.pendingBytes == 0)
     }
 
-    @Test("What was handed out is dropped: the buffer stays within a small multiple of what is pending")
+    @Test("The frame decoder discards consumed frames, so its buffer stays small over a long stream")
     func bounded() throws {
         var decoder = FrameDecoder()
         let frame = written { $0.writeBuffer([UInt8](repeating: 1, count: 996)) }
@@ -103,7 +103,7 @@ struct FrameDecoderTests {
         #expect(decoder.pendingBytes == 0)
     }
 
-    @Test("The room of a large frame is given back")
+    @Test("The frame decoder shrinks its buffer at the next append after a large frame")
     func roomGivenBack() throws {
         var decoder = FrameDecoder()
         decoder.append(written { $0.writeBuffer([UInt8](repeating: 1, count: 1_000_000)) }.span)
@@ -113,7 +113,7 @@ struct FrameDecoderTests {
         #expect(decoder.pendingBytes == 2)
     }
 
-    @Test("The room of a long frame is given back as soon as it was read, also with a piece of the next one behind it")
+    @Test("releaseLongBuffer frees a long frame once it is read, and keeps the start of the next frame")
     func longRoomGivenBack() throws {
         var decoder = FrameDecoder(maximumBytes: 3_000_000)
         let next = written { $0.writeBuffer([7, 8, 9]) }
@@ -130,7 +130,7 @@ struct FrameDecoderTests {
         #expect(Array(decoder.buffer[frame]) == [7, 8, 9])
     }
 
-    @Test("A length alone gets no room")
+    @Test("The frame decoder reserves no memory for a large frame of which only the length has arrived")
     func noRoomForPromises() throws {
         var decoder = FrameDecoder()
         decoder.append([0x00, 0x0F, 0xFF, 0xFF].span)
@@ -148,7 +148,9 @@ struct FrameDecoderTests {
         }
     }
 
-    @Test("A frame that is too long is passed over in whatever pieces it comes", arguments: [1, 3, 7, 50])
+    @Test(
+        "skipFrame discards an oversized frame that arrives in pieces, and keeps only its first bytes",
+        arguments: [1, 3, 7, 50])
     func passedOver(pieceBytes: Int) throws {
         var decoder = FrameDecoder(maximumBytes: 10)
         let long = [UInt8](1...100)
@@ -167,7 +169,7 @@ struct FrameDecoderTests {
         #expect(decoder.pendingBytes == 0 && decoder.skippedBytes == 0)
     }
 
-    @Test("Only a frame that is too long is passed over")
+    @Test("skipFrame does not discard a frame that is within the size limit")
     func notPassedOver() throws {
         var decoder = FrameDecoder(maximumBytes: 10)
         #expect(decoder.skipFrame(keeping: 0) == nil)

@@ -24,7 +24,7 @@ struct MeaningTests {
         return (header, header.error == .ok ? try ReplyBody.decode(for: operation, from: &reader) : .none)
     }
 
-    @Test("Requests")
+    @Test("Captured requests decode to the expected operations and arguments")
     func requests() throws {
         #expect(
             try request("createTTL")
@@ -54,7 +54,7 @@ struct MeaningTests {
         #expect(try request("multi-empty") == .multi([]))
     }
 
-    @Test("Headers")
+    @Test("Captured reply headers decode to the expected xid, zxid and error code")
     func headers() throws {
         #expect(try reply("create-exists").header == ReplyHeader(xid: 2, zxid: Zxid(rawValue: 8), error: .nodeExists))
         #expect(try reply("ping").header == ReplyHeader(xid: ReservedXid.ping, zxid: Zxid(rawValue: 5)))
@@ -63,7 +63,7 @@ struct MeaningTests {
         #expect(unknown == ReplyHeader(xid: 1, zxid: Zxid(rawValue: -1), error: .unimplemented))
     }
 
-    @Test("Stats: a parent with children, an ephemeral node")
+    @Test("Captured stats of a parent, an ephemeral node and an ACL change decode to the expected fields")
     func stats() throws {
         let parent = Stat(
             czxid: Zxid(rawValue: 7), mzxid: Zxid(rawValue: 0x1C), ctime: 0x1A1_FBC0_8DAB, mtime: 0x1A1_FBC0_8E00,
@@ -82,7 +82,7 @@ struct MeaningTests {
         #expect((changed.version, changed.cversion, changed.aversion) == (0, 0, 1))
     }
 
-    @Test("Bodies")
+    @Test("Captured reply bodies decode to the expected data, ACLs, identities, counts and multi results")
     func bodies() throws {
         guard case .data(let data, let stat) = try reply("getData-watch").body else {
             Issue.record("no data")
@@ -108,7 +108,7 @@ struct MeaningTests {
         #expect(results.last == .failed(.noNode))
     }
 
-    @Test("The handshake")
+    @Test("Captured connect requests and responses decode to the expected session, timeout and zxid")
     func handshake() throws {
         let exchange = try exchange("connect-bad-password")
         var reader = ByteReader(payload(exchange.request))
@@ -129,7 +129,7 @@ struct MeaningTests {
         #expect(try ConnectRequest(from: &reader).lastZxidSeen == Zxid(rawValue: 1 << 50))
     }
 
-    @Test("Events")
+    @Test("A captured watch event decodes to the expected type and path")
     func events() throws {
         var reader = ByteReader(payload(try exchange("setData-v0-event").events[0]))
         _ = try ReplyHeader(from: &reader)
@@ -137,7 +137,7 @@ struct MeaningTests {
         #expect(try WatcherEvent(from: &reader) == event)
     }
 
-    @Test("Stored stats and transaction headers")
+    @Test("A captured snapshot's stats and a captured log's first transaction decode to the expected fields")
     func stored() throws {
         let file = Vectors.file("snapshot.15")
         var reader = ByteReader(file)

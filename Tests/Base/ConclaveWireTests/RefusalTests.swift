@@ -24,7 +24,7 @@ struct RefusalTests {
 
     // MARK: Requests
 
-    @Test("A null path is refused wherever a path is needed")
+    @Test("A request with a null path is refused for every operation that needs a path")
     func nullPaths() {
         let withPath = (-20...120).map(OperationCode.init(rawValue:)).filter { operation in
             switch operation {
@@ -56,7 +56,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("A null prefix of getEphemerals, null lists of setWatches and null tokens are put up with")
+    @Test("A null getEphemerals prefix, null setWatches lists, and null SASL and auth tokens are accepted")
     func toleratedNulls() throws {
         #expect(try request(.getEphemerals) { $0.writeInt32(-1) } == .getEphemerals(prefix: nil))
         let watches = try request(.setWatches) {
@@ -73,7 +73,7 @@ struct RefusalTests {
         #expect(auth == .auth(scheme: "ip", credential: []))
     }
 
-    @Test("A null scheme of an auth packet is refused; null texts of access control lists are left to their validation")
+    @Test("A null scheme is refused in an auth request, and a null scheme or id in an ACL is read as empty")
     func nullTexts() throws {
         #expect(throws: DecodingError.null("scheme")) {
             try request(.auth) {
@@ -96,7 +96,9 @@ struct RefusalTests {
         }
     }
 
-    @Test("Lengths below -1 and beyond what is there are refused", arguments: [-2, Int32.min, 3, 1_000_000, Int32.max])
+    @Test(
+        "A request field whose length is below -1 or exceeds the remaining bytes is refused",
+        arguments: [-2, Int32.min, 3, 1_000_000, Int32.max])
     func badLengths(length: Int32) {
         for operation: OperationCode in [.create, .getData, .delete, .setACL, .sync, .getEphemerals, .sasl, .reconfig] {
             #expect(throws: DecodingError.badLength(length), "\(operation)") {
@@ -109,7 +111,8 @@ struct RefusalTests {
     }
 
     @Test(
-        "Vectors with counts that cannot fit are refused before room is made", arguments: [-2, Int32.min, 2, Int32.max])
+        "A list whose count is below -1 or cannot fit into the remaining bytes is refused",
+        arguments: [-2, Int32.min, 2, Int32.max])
     func badCounts(count: Int32) {
         #expect(throws: DecodingError.badLength(count)) {
             try request(.setACL) {
@@ -140,7 +143,7 @@ struct RefusalTests {
         #expect(throws: DecodingError.badLength(count)) { try SnapshotCodec.readSessions(from: &reader) }
     }
 
-    @Test("Texts that are not UTF-8 are refused in requests and repaired in stored lists")
+    @Test("An ACL id that is not valid UTF-8 is refused in a request and repaired in a stored transaction")
     func notUTF8() throws {
         let bad = written {
             $0.writePath("/a")
@@ -159,13 +162,13 @@ struct RefusalTests {
         #expect(acl[0].identity.id.hasPrefix("x\u{FFFD}"))
     }
 
-    @Test("Paths of any bytes pass: judging them is not the decoder's business")
+    @Test("The request decoder accepts a path of arbitrary bytes without validating it")
     func anyPath() throws {
         let path = NodePath(utf8: [0xFF, 0x00, 0x2F])
         #expect(try request(.sync) { $0.writePath(path) } == .sync(path: path))
     }
 
-    @Test("Operations that clients do not send are refused")
+    @Test("Decoding a request or a reply fails for an operation code that clients do not send")
     func unknownOperations() {
         for code: Int32 in [0, 10, 20, 23, 99, 108, -1, -10, -12, .min, .max] {
             let operation = OperationCode(rawValue: code)
@@ -186,7 +189,7 @@ struct RefusalTests {
         [ClientRequest](repeating: .check(path: "/", version: 1), count: count)
     }
 
-    @Test("A multi holds as many operations as its bytes")
+    @Test("A multi with 50,000 operations decodes, and so do its results")
     func longMulti() throws {
         let long = ClientRequest.multi(parts(50_000))
         #expect(try request(.multi) { long.encodeBody(into: &$0) } == long)
@@ -195,7 +198,7 @@ struct RefusalTests {
         #expect(try reader.readMultiResults().count == 50_000)
     }
 
-    @Test("A multi holds no multi, no reads and no sessions; a multiRead holds only reads")
+    @Test("A multi accepts only creates, deletes, setData and checks, and a multiRead only getData and getChildren")
     func multiParts() {
         let inMulti: Set<Int32> = [1, 2, 5, 13, 15, 19, 21]
         for code: Int32 in -12...110 {
@@ -214,7 +217,7 @@ struct RefusalTests {
         }
     }
 
-    @Test("Deeply nested multis cost nothing")
+    @Test("A request with 100,000 nested multis is refused without exhausting the stack")
     func nesting() {
         #expect(throws: DecodingError.invalid("operation 14 within a multi")) {
             try request(.multi) {
@@ -225,14 +228,14 @@ struct RefusalTests {
         }
     }
 
-    @Test("The flag alone ends a multi")
+    @Test("The done flag ends a multi whatever the header's type, and a multi without an end is refused")
     func multiEnd() throws {
         let empty = try request(.multi) { MultiHeader(type: .create, isDone: true, error: .ok).encode(into: &$0) }
         #expect(empty == .multi([]))
         #expect(throws: DecodingError.truncated) { try request(.multi) { _ in } }
     }
 
-    @Test("The results of a failed multi tell which part failed")
+    @Test("The results of a failed multi identify the operation that failed")
     func failures() {
         #expect(MultiResult.failures(count: 0, failedAt: 0, .noNode).isEmpty)
         let results = MultiResult.failures(count: 4, failedAt: 2, .noNode)

@@ -9,7 +9,7 @@ struct RoundTripTests {
     private static let operations: [OperationCode] = (-20...120).map(OperationCode.init(rawValue:)).filter(
         \.isClientRequest)
 
-    @Test("Requests of every kind", arguments: seeds)
+    @Test("Random requests of every kind round-trip through a frame", arguments: seeds)
     func requests(seed: UInt64) throws {
         var generator = Generator(seed: seed)
         for round in 0..<5 {
@@ -28,7 +28,8 @@ struct RoundTripTests {
         }
     }
 
-    @Test("A write is read in place exactly if it can be decoded", arguments: seeds)
+    @Test(
+        "A truncated or corrupted write request can be read in place exactly when it can be decoded", arguments: seeds)
     func readable(seed: UInt64) {
         var generator = Generator(seed: seed)
         for kind in 0..<Generator.requestKinds {
@@ -49,7 +50,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Every kind of request stands for a different operation or four")
+    @Test("The random request generator covers all 29 client operations")
     func operationsAreCovered() {
         var generator = Generator(seed: 1)
         var seen: Set<OperationCode> = []
@@ -60,7 +61,7 @@ struct RoundTripTests {
         #expect(Self.operations.count == 29)
     }
 
-    @Test("Replies to every operation", arguments: seeds)
+    @Test("Random replies to every operation round-trip through a frame", arguments: seeds)
     func replies(seed: UInt64) throws {
         var generator = Generator(seed: seed)
         for round in 0..<5 {
@@ -83,7 +84,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Transactions of every kind", arguments: seeds)
+    @Test("Random transactions of every kind round-trip through the codec", arguments: seeds)
     func transactions(seed: UInt64) throws {
         var generator = Generator(seed: seed)
         for round in 0..<8 {
@@ -99,7 +100,9 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Bytes are a proposal exactly if they can be decoded, and then no reading of it traps", arguments: seeds)
+    @Test(
+        "Corrupted bytes form a proposal exactly when they decode as a transaction, and both readings agree",
+        arguments: seeds)
     func proposals(seed: UInt64) {
         var generator = Generator(seed: seed)
         for kind in 0..<Generator.changeKinds {
@@ -122,7 +125,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Snapshot records", arguments: seeds)
+    @Test("Random snapshot nodes round-trip with their path, data, ACL key and stat", arguments: seeds)
     func snapshotRecords(seed: UInt64) throws {
         var generator = Generator(seed: seed)
         for _ in 0..<50 {
@@ -142,7 +145,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("Connect requests and responses", arguments: seeds)
+    @Test("Random connect requests and responses round-trip through a frame", arguments: seeds)
     func connects(seed: UInt64) throws {
         var generator = Generator(seed: seed)
         for _ in 0..<20 {
@@ -161,7 +164,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("The short ways of writing replies write what the long way writes")
+    @Test("The writeReplyFrame shortcuts produce the same bytes as writing the reply field by field")
     func shortWays() throws {
         var generator = Generator(seed: 5)
         for _ in 0..<50 {

@@ -5,7 +5,7 @@ import Testing
 struct SizeRefusalTests {
     private let refused = ReplyHeader(xid: 1, zxid: .zero, error: .badArguments)
 
-    @Test("A refusal for the length carries both numbers")
+    @Test("A size refusal round-trips with the request's size and the limit")
     func bothNumbers() {
         let refusal = SizeRefusal(bytes: 200_113, limit: 100_000)
         let bytes = written { refusal.encode(into: &$0) }
@@ -13,7 +13,7 @@ struct SizeRefusalTests {
         #expect(SizeRefusal(refused, ByteReader(bytes)) == refusal)
     }
 
-    @Test("Replies without such a body, or with another code, are no such refusal")
+    @Test("A reply is not a size refusal if its body length, its error code or its numbers do not match")
     func others() {
         let bytes = written { SizeRefusal(bytes: 11, limit: 10).encode(into: &$0) }
         #expect(SizeRefusal(refused, ByteReader([])) == nil)

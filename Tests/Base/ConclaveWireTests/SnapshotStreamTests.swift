@@ -77,7 +77,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("The captured stream is read whole, and what follows it is given back")
+    @Test("The captured snapshot stream decodes completely, and the bytes after it are returned")
     func whole() throws {
         let stream = try captured()
         let follower: [UInt8] = [0, 0, 0, 10, 1, 2, 3]
@@ -87,14 +87,16 @@ struct SnapshotStreamTests {
         #expect(reading.rest == follower)
     }
 
-    @Test("The captured stream is read the same wherever it is cut")
+    @Test("The captured snapshot stream decodes to the same records wherever it is split")
     func cutAnywhere() throws {
         let stream = try captured() + [7, 7, 7]
         let whole = try read([stream[...]])
         for cut in 0...stream.count { #expect(try read([stream[..<cut], stream[cut...]]) == whole) }
     }
 
-    @Test("Streams are read the same byte by byte", arguments: 1...40)
+    @Test(
+        "A random snapshot stream decodes to the same records whole, byte by byte and in small pieces",
+        arguments: 1...40)
     func byteByByte(seed: UInt64) throws {
         let stream = generated(seed: seed)
         let whole = try read([stream[...]])
@@ -104,13 +106,13 @@ struct SnapshotStreamTests {
             try read(stride(from: 0, to: stream.count, by: 7).map { stream[$0..<min($0 + 7, stream.count)] }) == whole)
     }
 
-    @Test("A stream that ends early is never complete", arguments: 1...10)
+    @Test("A truncated snapshot stream is never reported as complete", arguments: 1...10)
     func early(seed: UInt64) throws {
         let stream = generated(seed: seed)
         for length in stream.indices { #expect(try !read([stream[..<length]]).isComplete) }
     }
 
-    @Test("Changed bytes give an error or another snapshot, never a trap")
+    @Test("Decoding a snapshot stream with a corrupted byte never traps")
     func flipped() throws {
         let stream = try captured() + generated(seed: 3)
         var changed = stream
@@ -139,7 +141,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("Counts and lengths that cannot be are refused before anything is kept for them")
+    @Test("A snapshot stream with a negative or oversized count or length is refused before the data arrives")
     func lengths() {
         refuses { $0.writeInt32(-2) }
         refuses {
@@ -176,7 +178,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("A list is bounded as a whole, not entry by entry")
+    @Test("A snapshot stream is refused if an ACL exceeds the size limit in total, although each entry fits")
     func longList() {
         refuses {
             $0.writeInt32(0)
@@ -191,7 +193,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("Nodes stand below a root, which comes first and once")
+    @Test("A snapshot stream is refused if its root is missing, late or repeated, or a path is relative")
     func roots() {
         refuses {
             $0.writeInt64(0)
@@ -213,7 +215,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("The signature is asked for")
+    @Test("A snapshot stream that ends with a wrong signature is refused")
     func signature() {
         for text in ["BenWasHerf", "benWasHere", "BenWasHere!"] {
             refuses {
@@ -226,7 +228,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("A large record that comes in small pieces is looked at once")
+    @Test("A large snapshot record that arrives in small pieces decodes correctly and in linear time")
     func largeRecord() throws {
         let entries = (0..<20_000).map { ACL(.read, for: Identity(scheme: "ip", id: "10.0.0.\($0)")) }
         let stream = written {

@@ -24,7 +24,7 @@ struct StoredLogTests {
         }
     }
 
-    @Test("Every entry comes back byte for byte with its checksum")
+    @Test("Every entry of the captured transaction log has a valid checksum and round-trips byte for byte")
     func entriesComeBack() throws {
         let log = Vectors.file("log.1")
         let entries = try entries(of: log)
@@ -41,7 +41,7 @@ struct StoredLogTests {
         #expect(written { LogFormat.writeHeader(into: &$0) } == Array(log[..<LogFormat.headerBytes]))
     }
 
-    @Test("Every entry bears being cut, embedded and changed")
+    @Test("Truncated, embedded and corrupted copies of every captured log entry are decoded safely")
     func handling() throws {
         let log = Vectors.file("log.1")
         for entry in try entries(of: log) {
@@ -63,7 +63,7 @@ struct StoredLogTests {
         return lengths
     }
 
-    @Test("The kinds of changes in the log are those that were made")
+    @Test("The entries of the captured transaction log decode to the changes that were made")
     func meaning() throws {
         let log = Vectors.file("log.1")
         var changes: [Change] = []
@@ -89,7 +89,7 @@ struct StoredLogTests {
         #expect(changes[20] == .create(last))
     }
 
-    @Test("Transactions in captured proposals come back byte for byte")
+    @Test("Transactions in captured proposals round-trip byte for byte")
     func proposals() throws {
         var types: Set<Int32> = []
         for packet in Vectors.quorumPackets where ["PROPOSAL", "INFORM", "INFORMANDACTIVATE"].contains(packet.type) {
@@ -108,7 +108,7 @@ struct StoredLogTests {
         #expect(types == [-11, -10, -1, 1, 2, 5, 7, 14, 15, 16, 19, 21])
     }
 
-    @Test("Requests that a learner forwarded come back byte for byte")
+    @Test("Captured client requests that a learner forwarded round-trip byte for byte")
     func forwardedRequests() throws {
         for packet in Vectors.quorumPackets where packet.type == "REQUEST" {
             let all = bytes(packet.hex)
@@ -123,7 +123,7 @@ struct StoredLogTests {
         }
     }
 
-    @Test("Another magic number or version of a log is refused")
+    @Test("A log header that is truncated or has a wrong magic number or version is refused")
     func header() throws {
         let header = written { LogFormat.writeHeader(into: &$0) }
         for index in 0..<8 {

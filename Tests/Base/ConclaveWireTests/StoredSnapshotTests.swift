@@ -30,7 +30,9 @@ struct StoredSnapshotTests {
         SnapshotCodec.writeTerminator(into: &writer)
     }
 
-    @Test("Snapshots come back byte for byte with their seals", arguments: ["snapshot.0", "snapshot.15"])
+    @Test(
+        "Captured snapshots have valid checksums and round-trip byte for byte",
+        arguments: ["snapshot.0", "snapshot.15"])
     func comeBack(name: String) throws {
         let file = Vectors.file(name)
         var reader = ByteReader(file)
@@ -53,7 +55,7 @@ struct StoredSnapshotTests {
         #expect(writer.bytes == file)
     }
 
-    @Test("What is in the captured snapshot")
+    @Test("The captured snapshot decodes to the expected session, paths, ACL keys and digest")
     func meaning() throws {
         let file = Vectors.file("snapshot.15")
         var reader = ByteReader(file)
@@ -71,7 +73,7 @@ struct StoredSnapshotTests {
         #expect(digest == SnapshotDigest(zxid: Zxid(rawValue: 0x15), digest: TreeDigest(value: 15_121_726_063)))
     }
 
-    @Test("The stream that a leader sends comes back byte for byte")
+    @Test("The captured snapshot stream from a leader round-trips byte for byte")
     func stream() throws {
         let packet = try #require(Vectors.quorumPackets.first { $0.type == "SNAPSHOT" })
         let stream = bytes(packet.hex)
@@ -83,7 +85,7 @@ struct StoredSnapshotTests {
         #expect(writer.bytes == Array(stream.dropLast(14)))
     }
 
-    @Test("Tables, nodes and digests bear being cut, embedded and changed")
+    @Test("Truncated, embedded and corrupted copies of snapshot tables, nodes and digests are decoded safely")
     func handling() throws {
         let file = Vectors.file("snapshot.15")
         var reader = ByteReader(file)
@@ -110,7 +112,7 @@ struct StoredSnapshotTests {
         }
     }
 
-    @Test("The length of a node is known as soon as its lengths are there, and not before")
+    @Test("nodeByteCount returns nil for a short prefix of a snapshot node, and the exact length from then on")
     func nodeLengths() throws {
         let file = Vectors.file("snapshot.15")
         var reader = ByteReader(file)
@@ -132,7 +134,7 @@ struct StoredSnapshotTests {
         }
     }
 
-    @Test("Lengths of nodes that cannot be are refused")
+    @Test("A snapshot node with an oversized or null path, or a negative data length, is refused")
     func badNodeLengths() {
         let huge = written { $0.writeInt32(Int32(Limits.entry.value) + 1) }
         #expect(throws: DecodingError.self) { try SnapshotCodec.nodeByteCount(ByteReader(huge)) }
@@ -146,7 +148,7 @@ struct StoredSnapshotTests {
         #expect(throws: DecodingError.badLength(-2)) { try SnapshotCodec.nodeByteCount(ByteReader(data)) }
     }
 
-    @Test("Another magic number, version or end of a seal is refused")
+    @Test("A snapshot with a wrong magic number, version or checksum trailer is refused")
     func damaged() {
         let header = written { SnapshotCodec.writeHeader(into: &$0) }
         for index in 0..<8 {

@@ -30,7 +30,7 @@ struct TransactionTests {
         writer.writeBool(true)
     }
 
-    @Test("A create of an old log has no counter and reads as -1")
+    @Test("A create transaction from an old log, which lacks the parent's counter, decodes with a counter of -1")
     func oldCreate() throws {
         let transaction = try decode(type: 1, writeOldCreate)
         let create = CreateChange(
@@ -38,7 +38,7 @@ struct TransactionTests {
         #expect(transaction == Transaction(header: header, change: .create(create)))
     }
 
-    @Test("Only a create of type 1 outside a multi may lack its counter, and only all of it")
+    @Test("A create transaction is refused if its counter is partial, or is missing in a newer form or in a multi")
     func cutCreates() {
         for type: Int32 in [15, 19, 21] {
             #expect(throws: DecodingError.truncated) { try decode(type: type, writeOldCreate) }
@@ -59,7 +59,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("A closeSession may lack its record, with and without a digest")
+    @Test("A closeSession transaction round-trips with and without its paths and its digest")
     func closeSessionWithoutRecord() throws {
         let digest = TreeDigest(value: 0x0000_0003_85C6_1234)
         for digest in [nil, digest, TreeDigest(value: 0), TreeDigest(value: -1)] {
@@ -71,7 +71,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("A missing digest is none, a cut one is damage, and what is behind it is left alone")
+    @Test("A transaction's digest may be absent, is refused if truncated, and may be followed by other bytes")
     func digests() throws {
         for count in 0...20 {
             let decoded = { () throws(DecodingError) -> Transaction in
@@ -88,7 +88,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("Types that transactions do not have are refused")
+    @Test("A transaction of an unknown type is refused")
     func unknownTypes() {
         for type: Int32 in [0, 3, 4, 6, 8, 9, 10, 11, 12, 17, 18, 22, 23, 100, -2, -12, .min, .max] {
             #expect(throws: DecodingError.invalid("transaction type \(type)")) {
@@ -97,7 +97,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("A check outside a multi, as 3.8.0 may have logged it, reads as the change of nothing that it is")
+    @Test("A check transaction outside a multi, as Apache 3.8.0 may have logged it, decodes as a check")
     func bareCheck() throws {
         let transaction = try decode(type: 13) {
             $0.writePath("/a")
@@ -106,7 +106,7 @@ struct TransactionTests {
         #expect(transaction.change == .check(path: "/a", version: 5))
     }
 
-    @Test("A multi holds no multi, no session and no configuration")
+    @Test("A multi transaction that contains a multi, a session change, a reconfig or a read is refused")
     func nested() {
         for type: Int32 in [14, -10, -11, 16, 22, 3] {
             #expect(throws: DecodingError.invalid("transaction type \(type)")) {
@@ -118,7 +118,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("A part of a multi without a record is refused, and one cannot read into the next")
+    @Test("A part of a multi transaction is refused if its record is null or a field extends into the next part")
     func partsAreFenced() {
         #expect(throws: DecodingError.null("record of a multi")) {
             try decode(type: 14) {
@@ -136,7 +136,7 @@ struct TransactionTests {
         }
     }
 
-    @Test("A failed multi keeps all its parts")
+    @Test("A failed multi transaction round-trips with the error of every part")
     func failedMulti() throws {
         let change = Change.multi([.error(code: 0), .error(code: -103), .error(code: -2)])
         let transaction = Transaction(header: header, change: change)
@@ -146,7 +146,7 @@ struct TransactionTests {
         #expect(try TransactionCodec.decode(&reader) == transaction)
     }
 
-    @Test("An error takes 36 bytes")
+    @Test("An error transaction is encoded in 36 bytes")
     func errorSize() {
         let error = Transaction(header: header, change: .error(code: -101))
         #expect(written { TransactionCodec.encode(error, into: &$0) }.count == 36)

@@ -6,7 +6,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("What a service learns about its servers", .live)
+@Suite("How a client reports the availability of its servers", .live)
 struct AvailabilityTests {
     @Test("`isConnected` becomes true without any call, is false during an outage, and stays false after closing")
     func readiness() async throws {
@@ -22,7 +22,7 @@ struct AvailabilityTests {
         await quorum.stop()
     }
 
-    @Test("A client that awaits the first quorum outlasts its connect timeout, but only until its first session")
+    @Test("With awaitsFirstQuorum, a client waits beyond its connect timeout for its first session only")
     func firstQuorum() async throws {
         let (quorum, recorder) = (try await LocalQuorum.start(servers: 1), ClientRecorder())
         try await quorum.kill(1)
@@ -44,7 +44,9 @@ struct AvailabilityTests {
         await quorum.stop()
     }
 
-    @Test("A session timeout that the server changes is one warning with both values", arguments: [30_000, 40_000])
+    @Test(
+        "A session timeout that the server changes causes one warning with the requested and the granted value",
+        arguments: [30_000, 40_000])
     func changedTimeout(granted: Int32) async throws {
         let (server, recorder) = (try FakeServer(), ClientRecorder())
         defer { server.stop() }
@@ -57,7 +59,7 @@ struct AvailabilityTests {
         #expect(changes.allSatisfy { $0.level == .warning } && client.isConnected)
     }
 
-    @Test("An error is unavailable by its own code or by its cause")
+    @Test("isUnavailable is true for an unreachable error and an error that wraps it, and false for other codes")
     func unavailable() {
         let outage = ZooKeeperError(.unreachable)
         #expect(outage.isUnavailable && ZooKeeperError(.deadlineExceeded, underlying: outage).isUnavailable)
@@ -66,7 +68,7 @@ struct AvailabilityTests {
         }
     }
 
-    @Test("`localizedDescription` gives the message, the path and the code")
+    @Test("An error's `localizedDescription` gives the message, the path and the code")
     func localized() {
         let error: any Error = ZooKeeperError(.noNode, path: "/missing")
         #expect(error.localizedDescription == "the node does not exist: /missing (NoNode)")

@@ -8,7 +8,7 @@ import Testing
 /// What instruments hear of calls, and how recipes use them.
 @Suite("Instrumented calls", .live)
 struct CallTests {
-    @Test("Each call begins and ends once, with the error that it throws")
+    @Test("Instruments see each call begin and end once, with the error that the call throws")
     func errors() async throws {
         let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
@@ -40,7 +40,7 @@ struct CallTests {
         }
     }
 
-    @Test("A call that is refused because of its arguments does not begin")
+    @Test("Instruments do not see a call that is refused because of its arguments")
     func badArguments() async throws {
         let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
@@ -50,7 +50,7 @@ struct CallTests {
         }
     }
 
-    @Test("A cancelled call ends too, whether it was sent or not, and so does one whose connection is lost")
+    @Test("Instruments see the end of a call that is cancelled, sent or not, or that loses its connection")
     func interrupted() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -76,7 +76,7 @@ struct CallTests {
         #expect(recorder.begun.values.count == 3)
     }
 
-    @Test("A call begins in its caller's task, with the caller's task-local values")
+    @Test("Instruments see a call begin with its caller's task-local values")
     func taskLocals() async throws {
         let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
@@ -88,7 +88,7 @@ struct CallTests {
 
     // MARK: Recipes
 
-    @Test("A step of a recipe runs within what the instruments put around it, and returns or throws as its work does")
+    @Test("A recipe step runs inside the instruments' wrapper, and returns its body's result or throws its error")
     func steps() async throws {
         let recorder = ClientRecorder()
         try await withLiveClient(recorder) { client in
@@ -111,7 +111,7 @@ struct CallTests {
     }
 
     @Test(
-        "The work of a step is done once, also by instruments that leave it out or ask for it again",
+        "A recipe step's body runs exactly once, even if the instruments skip it or call it repeatedly",
         arguments: [0, 1, 3])
     func workIsDoneOnce(times: Int) async throws {
         struct Odd: ClientInstruments {
@@ -128,7 +128,7 @@ struct CallTests {
         }
     }
 
-    @Test("Without instruments a step is its work, and no event is made")
+    @Test("Without instruments, a recipe step runs its body and never builds the step's description")
     func withoutInstruments() async throws {
         try await withLiveClient(nil) { client in
             let made = Heard<Int>()

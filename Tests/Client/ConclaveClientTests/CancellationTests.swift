@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct CancellationTests {
-    @Test("A cancelled call ends at once; its late answer is swallowed and the next call gets its own")
+    @Test("A cancelled call throws at once, its late reply is discarded, and the next call gets its own reply")
     func lateAnswer() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -24,7 +24,7 @@ import Testing
         #expect(client.driver.load == (0, 0, 0))
     }
 
-    @Test("A call in a task that was cancelled before is not sent")
+    @Test("A call from a task that is already cancelled throws and is not sent")
     func cancelledBefore() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -43,7 +43,7 @@ import Testing
         try await sync
     }
 
-    @Test("A watch that a cancelled call arms is removed at the server")
+    @Test("A watch that a cancelled call has set is removed from the server")
     func cancelledArming() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -60,7 +60,7 @@ import Testing
         #expect(client.driver.load.registered == 0)
     }
 
-    @Test("A dropped watch is removed at the server, once for all of its path and kind")
+    @Test("Dropping all data watches on a path sends only one removeWatches request for that path")
     func droppedWatch() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -77,7 +77,7 @@ import Testing
         #expect(client.driver.load.watchers == 0)
     }
 
-    @Test("Waiting for a watch can be cancelled and taken up again; all who wait are told")
+    @Test("A watch stays usable after a wait for it is cancelled, and its event reaches every waiter")
     func waitingForWatch() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -97,7 +97,7 @@ import Testing
         #expect(change.event == WatchEvent(.deleted, path: "/a"))
     }
 
-    @Test("Reading a persistent watch ends quietly when cancelled, and the watch goes with its last reader")
+    @Test("Cancelling the reader of a persistent watch ends its loop without an error and removes the watch")
     func persistentReader() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -116,7 +116,7 @@ import Testing
         #expect(try await peer.request().body == .removeWatches(path: "/a", type: 3))
     }
 
-    @Test("Waiting for the end of a hold can be cancelled")
+    @Test("holdEnd throws CancellationError when its task is cancelled")
     func cancelledHold() async throws {
         let server = try FakeServer()
         defer { server.stop() }

@@ -46,7 +46,7 @@ struct CloseRetryTests {
     }
 
     @Test(
-        "A lost close is repeated three times, and the session file keeps a session that could not be ended",
+        "A lost close request is retried three times, and the session file keeps a session that was not closed",
         arguments: [0, 2, 3])
     func lostClose(lostRepeats: Int) async throws {
         let (server, directory) = (try FakeServer(), try TemporaryDirectory(prefix: "conclave-test"))
@@ -76,7 +76,7 @@ struct CloseRetryTests {
     }
 
     @Test(
-        "A close that meets a silent connection is repeated on a new one, with or without an unanswered release",
+        "A close request on a silent connection is retried on a new one, with or without a pending delete",
         arguments: [false, true])
     func silentConnection(hasRelease: Bool) async throws {
         let server = try FakeServer()
@@ -96,7 +96,7 @@ struct CloseRetryTests {
     }
 
     @Test(
-        "A close waits its full time for a write that is large or that went to the only server",
+        "Closing waits its full timeout for a pending write that is large or was sent to the only server",
         arguments: [(servers: 1, bytes: 1), (servers: 2, bytes: 800_000)])
     func slowWrite(servers: Int, bytes: Int) async throws {
         let server = try FakeServer()

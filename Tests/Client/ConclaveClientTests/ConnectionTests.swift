@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct ConnectionTests {
-    @Test("Closing sends the request, waits for what was asked before, and ends for every caller")
+    @Test("Closing refuses new calls, lets pending calls finish, and returns to every caller")
     func close() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -28,7 +28,7 @@ import Testing
         #expect(await peer.isClosed())
     }
 
-    @Test("Closing does not wait for ever for a server that does not answer")
+    @Test("Closing returns although the server never replies, and fails the pending call as closed")
     func closeUnanswered() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -39,7 +39,7 @@ import Testing
         #expect(await call?.code == .closed)
     }
 
-    @Test("A client that is dropped ends its session and its connection")
+    @Test("A client that is deallocated closes its session and its connection")
     func dropped() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -55,7 +55,7 @@ import Testing
         #expect(await peer.isClosed())
     }
 
-    @Test("The scoped form closes after the body, also when it throws")
+    @Test("withZooKeeperClient closes the session when its body throws, and rethrows the error")
     func scoped() async throws {
         struct Failure: Error {}
         let server = try FakeServer()
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test("Answers that come byte by byte, and many in one piece, are all understood")
+    @Test("The client decodes replies that arrive byte by byte, and many replies that arrive together")
     func pieces() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test("More than the socket takes is sent when it takes more, in order and complete")
+    @Test("Requests that overflow the socket buffer are sent completely once the server reads again")
     func fullSocket() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    @Test("Requests in one task keep their order, whoever sends them")
+    @Test("When several tasks share a client, the requests of each task reach the server in order")
     func order() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -138,7 +138,7 @@ import Testing
         for task in tasks { try await task.value }
     }
 
-    @Test("A call without an answer in the time allowed fails as such, and the connection is given up")
+    @Test("A call that exceeds the request timeout fails with an unknown outcome, and the client reconnects")
     func requestTimeout() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -152,7 +152,7 @@ import Testing
         _ = try await server.session()
     }
 
-    @Test("Paths, options and connect strings that make no sense are refused before anything is sent")
+    @Test("Invalid paths, oversized data, invalid options and malformed connect strings throw badArguments")
     func badArguments() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -176,7 +176,7 @@ import Testing
                 == .badArguments)
     }
 
-    @Test("A failed transaction names its first failure: code, path and place")
+    @Test("The error of a failed transaction gives the code, path and index of the operation that failed")
     func failedTransaction() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -198,7 +198,7 @@ import Testing
         #expect(error?.message.contains("operation 1 of 3 (delete)") == true)
     }
 
-    @Test("A client at a read-only server asks the others, moves to one with a quorum, and holds only then")
+    @Test("A client on a read-only server moves to a server with a quorum, and only then has a hold window")
     func readOnly() async throws {
         let (poor, rich) = (try FakeServer(), try FakeServer())
         defer {

@@ -9,9 +9,7 @@ import Testing
 /// What clients tell of their sessions.
 @Suite("Client events", .live)
 struct EventTests {
-    @Test(
-        "A server that is killed and comes back: the connection is lost, looked for, and there again; closing is the end"
-    )
+    @Test("A client reports the lost connection, failed attempts and reconnection when its server restarts")
     func killedServer() async throws {
         let quorum = try await LocalQuorum.start(servers: 1)
         let recorder = ClientRecorder()
@@ -36,7 +34,7 @@ struct EventTests {
         await quorum.stop()
     }
 
-    @Test("A session that the server has ended is told as expired, and nothing follows")
+    @Test("A session that the server expires is reported as expired, and no event follows")
     func expired() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let recorder = ClientRecorder()
@@ -50,7 +48,7 @@ struct EventTests {
         await server.stop()
     }
 
-    @Test("A session cannot be taken over with a wrong password, and the instruments know before the call throws")
+    @Test("Resuming a session with a wrong password fails as expired, and is reported before the call throws")
     func wrongPassword() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let owner = try await ZooKeeperClient.connect(to: server.connectString)
@@ -67,7 +65,7 @@ struct EventTests {
         await server.stop()
     }
 
-    @Test("Credentials that the server refuses end the client")
+    @Test("Refused credentials end the client with an authenticationFailed event that omits the secret")
     func refusedCredentials() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let recorder = ClientRecorder()
@@ -84,7 +82,7 @@ struct EventTests {
         await server.stop()
     }
 
-    @Test("Where nobody listens each attempt is told with its reason, then that no server could be reached")
+    @Test("If no server listens, the client reports failed attempts with a reason, then one unreachable event")
     func unreachable() async throws {
         let port = try ReservedPort()
         port.lend()
@@ -103,7 +101,7 @@ struct EventTests {
         #expect(events.last?.kind == .unreachable && events.count { $0.kind == .unreachable } == 1)
     }
 
-    @Test("The hold window closes when no answer confirms the session, and opens with the next answer")
+    @Test("The client reports holdLapsed when its hold window closes, and holdRestored after a write is answered")
     func holdWindow() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let recorder = ClientRecorder()
@@ -123,9 +121,7 @@ struct EventTests {
         await server.stop()
     }
 
-    @Test(
-        "Instruments that take their time hold up neither calls nor the session, and hear everything before close returns"
-    )
+    @Test("Slow instruments do not block calls, and receive every event before close returns")
     func slowInstruments() async throws {
         // The instruments hold up a thread of Swift's pool. Not aside, where it would wait behind minutes of simulations.
         try await withTaskExecutorPreference(OwnThread()) { try await useSlowInstruments() }
@@ -155,7 +151,7 @@ struct EventTests {
         await server.stop()
     }
 
-    @Test("A description has one line, whatever is in its texts")
+    @Test("Descriptions of events, calls and recipe steps escape control characters and stay on one line")
     func descriptions() {
         let event = ClientEvent(
             .connectionLost, server: "a\nb:1", session: SessionID(rawValue: 16), reason: "\u{1B}[2Jgone\r")

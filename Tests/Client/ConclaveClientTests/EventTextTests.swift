@@ -19,7 +19,7 @@ struct EventTextTests {
     private struct Wrapper: Error { let cause: (any Error)? }
 
     @Test(
-        "A decoding error names the place and the type, and neither a value nor a dictionary's key",
+        "A decoding error's description names the field and the problem, but no value or dictionary key",
         arguments: [
             (#"{"hosts":[{"port":1},{"other":4711}]}"#, #"the field "hosts[1].port" is missing"#),
             (#"{"hosts":[{"port":"4711"}]}"#, #"the field "hosts[0].port" is not of the type UInt8"#),
@@ -42,7 +42,7 @@ struct EventTextTests {
         }
     }
 
-    @Test("An encoding error names the place, and no dictionary's key")
+    @Test("An encoding error's description names the field, but no dictionary key")
     func encoding() throws {
         let error = try #require(throws: Swift.EncodingError.self) {
             try JSONEncoder().encode(Settings(rates: ["ann": .infinity]))
@@ -51,13 +51,13 @@ struct EventTextTests {
         #expect(text.hasPrefix(#"the value cannot be encoded: the field "rates"#) && !text.contains("ann\""), "\(text)")
     }
 
-    @Test("A client's error describes itself")
+    @Test("A ZooKeeperError appears in events with its ordinary description")
     func others() {
         let error = ZooKeeperError(.noNode, path: "/a", underlying: CancellationError())
         #expect(error.descriptionForEvents == error.description)
     }
 
-    @Test("A user's error shows its written description or else its type and case, and never its properties")
+    @Test("A user's error appears in events with its custom description or its type and case, never its properties")
     func usersErrors() {
         struct Localized: LocalizedError {
             let card = "4711"

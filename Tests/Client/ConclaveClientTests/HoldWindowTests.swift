@@ -18,7 +18,7 @@ import Testing
     }
 
     @Suite(.onServer) struct Live {
-        @Test("A write moves the window at once where servers ask their leader, and not yet on Apache's")
+        @Test("An answered write extends the hold window at once on a Conclave server, but not yet on Apache's")
         func write() async throws {
             let isOurs = ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil
             try await withClient(options: .init(sessionTimeout: .seconds(10))) { client, _ in
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test("On a server that knows no node of the question a write does not move the window yet")
+    @Test("An answered write does not extend the hold window at once if the server does not confirm pings")
     func unknownServer() async throws {
         let server = try FakeServer()
         let (client, peer) = try await server.client(timeout: 10_000)

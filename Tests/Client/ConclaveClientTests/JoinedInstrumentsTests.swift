@@ -35,14 +35,14 @@ struct JoinedInstrumentsTests {
         JoinedInstruments(Note(name: "a", notes: notes), Deaf(), Note(name: "b", notes: notes))
     }
 
-    @Test("Each hears of every event, in order")
+    @Test("Joined instruments each receive every event, in the order in which they were joined")
     func events() {
         joined.happened(ClientEvent(.connected))
         joined.happened(RecipeEvent(.granted, of: "lock", at: "/a"))
         #expect(notes.values == ["a connected", "b connected", "a granted", "b granted"])
     }
 
-    @Test("A call begins in order and ends in reverse order, with its error")
+    @Test("Joined instruments see a call begin in order, and see it end in reverse order with its error")
     func calls() {
         joined.began(ClientCall("create", path: "/a"))?(ZooKeeperError(.noNode))
         let code = ZooKeeperError.Code.noNode.description
@@ -52,7 +52,8 @@ struct JoinedInstrumentsTests {
     }
 
     @Test(
-        "A step runs once, within all of them, and each hears how it ended", arguments: [nil, ZooKeeperError(.noNode)])
+        "A recipe step runs once, nested inside all joined instruments, and each sees its result",
+        arguments: [nil, ZooKeeperError(.noNode)])
     func steps(error: ZooKeeperError?) async {
         await joined.within(RecipeStep(.hold, of: "lock", at: "/a")) {
             notes.put("work")
@@ -62,7 +63,7 @@ struct JoinedInstrumentsTests {
         #expect(notes.values == ["a lock hold", "b lock hold", "work", "b ended \(end)", "a ended \(end)"])
     }
 
-    @Test("Without any the step still runs")
+    @Test("A recipe step still runs when the list of joined instruments is empty")
     func none() async {
         await JoinedInstruments().within(RecipeStep(.hold, of: "lock", at: "/a")) {
             notes.put("work")

@@ -6,7 +6,7 @@ import Testing
 
 /// A client whose server is played by the test.
 @Suite(.live) struct LostConnectionTests {
-    @Test("Attempts that are refused, cut or answered with nonsense are followed by others until one succeeds")
+    @Test("The client keeps trying to connect after closed connections and malformed handshakes, until it succeeds")
     func stubbornConnect() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -26,7 +26,7 @@ import Testing
         #expect(client.ticket.password == FakeServer.password)
     }
 
-    @Test("A call whose answer is cut off at any byte throws connection loss with its path, outcome unknown")
+    @Test("A call whose reply is cut off throws connectionLoss with its path and an unknown outcome")
     func cutAnswer() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    @Test("Calls made without a connection wait for the next one, behind credentials and watches")
+    @Test("A call made while disconnected is sent on the next connection, after the credentials and watches")
     func waiting() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -79,7 +79,7 @@ import Testing
         #expect(client.state == .reconnected)
     }
 
-    @Test("An expired session is told to every call, watch, hold and reader of states, and is never replaced")
+    @Test("Session expiry reaches every call, watch, hold and state observer, and no new session is opened")
     func expiry() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -120,7 +120,7 @@ import Testing
         await client.close()
     }
 
-    @Test("Closing ends holds before the server has answered: others may hold by then")
+    @Test("Closing a client ends its holds before the server has replied to the close request")
     func closingEndsHolds() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -138,7 +138,7 @@ import Testing
         await closing
     }
 
-    @Test("A server that falls silent lapses the hold and then ends the session by the client's own clock")
+    @Test("When the server falls silent, the hold lapses and the client then expires the session by its own clock")
     func silence() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -154,7 +154,7 @@ import Testing
         #expect(error?.message.contains("no server was reached") == true)
     }
 
-    @Test("A refused credential ends the client: connecting fails or the next call does, and nothing is tried again")
+    @Test("A refused credential fails the call and every later call, and ends the client and its connection")
     func authenticationFailure() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -170,7 +170,7 @@ import Testing
         #expect(await peer.isClosed())
     }
 
-    @Test("An address where nobody listens is unreachable, in time and with the cause")
+    @Test("Connecting to an address where no server listens throws unreachable, with the cause")
     func unreachable() async throws {
         let server = try FakeServer()
         server.stop()
@@ -182,7 +182,7 @@ import Testing
         #expect(error?.code == .unreachable)
     }
 
-    @Test("Connecting can be cancelled")
+    @Test("Cancelling a connect throws cancelled and closes the connection")
     func cancelledConnect() async throws {
         let server = try FakeServer()
         defer { server.stop() }

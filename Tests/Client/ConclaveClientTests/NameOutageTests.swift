@@ -8,9 +8,11 @@ import Testing
 
 @testable import ConclaveClient
 
-@Suite("A client during an outage of the name service", .live)
+@Suite("A client during a DNS outage", .live)
 struct NameOutageTests {
-    @Test("A session fails over to a server that it has never used, and warns", arguments: [true, false])
+    @Test(
+        "While DNS is down, a session fails over to a server that it has never used, and logs a warning",
+        arguments: [true, false])
     func failover(lookupsHang: Bool) async throws {
         let quorum = try await LocalQuorum.start(servers: 3)
         let ports = quorum.connectString.split(separator: ",").compactMap { $0.split(separator: ":").last }

@@ -7,7 +7,7 @@ import Testing
 
 /// Every operation against a server: the bundled one, or any other.
 @Suite(.onServer, .live) struct OperationTests {
-    @Test("Strong reads give what plain ones do, watches included")
+    @Test("Reads with the latest consistency return data, children and ACLs, and can set a watch")
     func strongReads() async throws {
         try await withClient { client, _ in
             let made = try await client.create("/a", [1])
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test("A node is made, read, changed and deleted, and its facts follow")
+    @Test("Creating, reading, updating and deleting nodes gives the expected data, stats and errors")
     func life() async throws {
         try await withClient { client, _ in
             #expect(try await client.exists("/a") == nil)
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test("Every kind of node is what it says")
+    @Test("Sequential nodes are numbered, and ephemeral nodes have an owner, no children, and end with the session")
     func modes() async throws {
         try await withClient { client, servers in
             let first = try await client.create("/s-", mode: .persistentSequential)
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test("A transaction does all or nothing, with paths inside the chroot")
+    @Test("A transaction applies all of its operations or none, and its results use paths relative to the chroot")
     func transactions() async throws {
         try await withClient { client, _ in
             let results = try await client.transaction([
@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test("Identities open what access control lists close, also on the next connection")
+    @Test("A creator-only ACL denies other clients, and admits a new client with the same credentials")
     func accessControl() async throws {
         try await withClient { client, servers in
             try await client.authenticate(.digest(user: "ann", password: "secret"))
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test("Missing parents are made, existing ones kept, and whole subtrees deleted")
+    @Test("ensurePath creates missing parents and keeps existing nodes, and deleteSubtree removes a whole tree")
     func subtrees() async throws {
         try await withClient { client, _ in
             try await client.create("/a", [1])
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test("Data up to the frame limit goes there and back")
+    @Test("A node with a megabyte of data is written and read back unchanged")
     func largeData() async throws {
         try await withClient { client, _ in
             let data = (0..<1_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }
@@ -168,7 +168,7 @@ import Testing
         }
     }
 
-    @Test("Many tasks on one client each get their own answers")
+    @Test("Concurrent tasks that share one client each get the replies to their own requests")
     func manyTasks() async throws {
         try await withClient { client, _ in
             for number in 0..<16 { try await client.create("/\(number)", [UInt8(number)]) }
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test("A protected create makes one node, whatever its kind")
+    @Test("A protected create adds its prefix to sequential and plain names, and fails if the node exists")
     func protected() async throws {
         try await withClient { client, _ in
             let node = try await client.createProtected("/x-", mode: .ephemeralSequential)
@@ -199,7 +199,7 @@ import Testing
         }
     }
 
-    @Test("A call cancelled at any of its steps leaves no waiter, and the client goes on")
+    @Test("A call that is cancelled at any step leaves no waiter or watcher behind, and the client stays usable")
     func cancelledAtEachStep() async throws {
         try await withClient { client, _ in
             for target in 1...4 {
@@ -221,7 +221,7 @@ import Testing
         }
     }
 
-    @Test("A session can be taken up by another client, and is gone when that one closes it")
+    @Test("A second client can resume a session from its ticket, and closing the session removes its ephemerals")
     func resumedSession() async throws {
         try await withClient { client, servers in
             let first = try await ZooKeeperClient.connect(to: servers)

@@ -9,7 +9,7 @@ import Testing
 struct OptionsTests {
     typealias Options = ZooKeeperClient.Options
 
-    @Test("Every form of the initialiser is understood, and gives defaults for what it leaves out")
+    @Test("Every initialiser of the client options compiles, and uses the defaults for omitted arguments")
     func initialisers() {
         let plain: () -> Options = Options.init
         #expect("\(plain())" == "\(Options())")
@@ -22,7 +22,7 @@ struct OptionsTests {
         #expect("\(Options(connectTimeout: .seconds(15)))" == "\(Options())")
     }
 
-    @Test("The complete form sets every property")
+    @Test("The full initialiser and the four newer setters together change every client option from its default")
     func complete() {
         var options = Options(
             tls: .init(), sessionTimeout: .seconds(1), connectTimeout: .seconds(2),
@@ -43,7 +43,7 @@ struct OptionsTests {
         }
     }
 
-    @Test("Nothing that is printed of tickets, credentials, options and clients has a secret in it")
+    @Test("Printing or dumping a ticket, a credential, the options or a client reveals no secret")
     func secrets() async throws {
         // As text, and as numbers: 122 is z.
         let secret = [UInt8](repeating: 122, count: 16)

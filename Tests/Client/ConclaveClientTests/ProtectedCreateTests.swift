@@ -22,7 +22,7 @@ import Testing
         try await client.createProtected("/locks/lock-", prefix: id, mode: .ephemeralSequential)
     }
 
-    @Test("The name gets Curator's prefix, and an answered create is one request")
+    @Test("A protected create adds Curator's prefix to the name, and needs one request if the reply arrives")
     func plain() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -36,7 +36,7 @@ import Testing
         #expect(try await created.path == "/locks/" + Self.own)
     }
 
-    @Test("After lost answers the own node is found, not one with another owner, and none is made twice")
+    @Test("After lost replies, a protected create finds its own session's node and does not create a duplicate")
     func found() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -64,7 +64,7 @@ import Testing
         #expect(node.stat.czxid == Zxid(rawValue: 44))
     }
 
-    @Test("A node of a dying session with the same id is left alone, and a new one is made")
+    @Test("A protected create ignores a node with its id that another session owns, and creates a new node")
     func foreignOwner() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -83,7 +83,7 @@ import Testing
         #expect(try await created.path == path)
     }
 
-    @Test("A cancelled create is cleaned up behind the caller's back, through lost connections")
+    @Test("A cancelled protected create deletes its node in the background, even after a lost connection")
     func cancelled() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -103,7 +103,7 @@ import Testing
         second.reply(deletion.xid)
     }
 
-    @Test("The end of the session ends the search")
+    @Test("A protected create throws sessionExpired if the session expires before it has found its node")
     func expired() async throws {
         let server = try FakeServer()
         defer { server.stop() }

@@ -60,21 +60,21 @@ private final class Place: Sendable {
     }
 }
 
-@Suite("What a session file proves")
+@Suite("Reading and validating a session file")
 struct SessionFileTests {
     private let ticket = SessionTicket(session: SessionID(rawValue: 0x10), password: [UInt8](1...16))
     private let place: Place
 
     init() throws { place = try Place() }
 
-    @Test("The ticket of a dead process is found, also after a start that has got no session")
+    @Test("A session file returns a dead process's ticket, even after a start that never got a session")
     func found() throws {
         try place.leave(ticket, servers: "a:1,b:2/shop")
         #expect(try place.predecessor(servers: "a:1,b:2/shop") == ticket)
         #expect(try place.predecessor(servers: "b:2,a:1") == ticket)
     }
 
-    @Test("A ticket of another boot, of an unknown boot or for other servers is not believed")
+    @Test("A session file's ticket is ignored if it is from another or an unknown boot, or for other servers")
     func elsewhere() throws {
         try place.leave(ticket, boot: [1])
         #expect(try place.predecessor(boot: [2]) == nil)
@@ -84,7 +84,7 @@ struct SessionFileTests {
         #expect(try place.predecessor(boot: nil) == nil)
     }
 
-    @Test("The file of a living client is refused; its copy is not believed, not even in its place")
+    @Test("A running client's session file is refused, and a copy of it is ignored, even at the same path")
     func copies() throws {
         let (living, other) = (try SessionFile(place.path, servers: "zk"), try Place())
         defer { living.release() }
@@ -98,7 +98,7 @@ struct SessionFileTests {
         #expect(try place.predecessor() == nil)
     }
 
-    @Test("A record that is cut anywhere, or zeroed, is not believed and does not stop a start")
+    @Test("A truncated or zeroed session file opens without an error and yields no ticket")
     func torn() throws {
         try place.leave(ticket)
         let bytes = try place.read()
@@ -108,7 +108,7 @@ struct SessionFileTests {
         }
     }
 
-    @Test("A record has its magic word and version, and no bit of it can flip unnoticed")
+    @Test("A session record starts with its magic word and version, and any flipped bit invalidates it")
     func format() {
         let record = SessionRecord(origin: [UInt8](1...32), ticket: ticket)
         #expect(record.bytes.starts(with: Array("conclave-session".utf8) + [0, 0, 0, 1]) && record.bytes.count == 84)
@@ -120,7 +120,7 @@ struct SessionFileTests {
         }
     }
 
-    @Test("A file that others could write is not believed, and is private afterwards")
+    @Test("A session file that other users can write is ignored and then made private")
     func mode() throws {
         try place.leave(ticket)
         try #require(chmod(place.path, 0o666) == 0)
@@ -128,7 +128,7 @@ struct SessionFileTests {
         #expect(PrivateFile.stamp(place.path)?.isPublic == false)
     }
 
-    @Test("A link, a pipe and a file with other content are refused and stay as they are")
+    @Test("A symbolic link, a pipe or a file with other content is refused as a session file, and not overwritten")
     func strangers() throws {
         let (link, pipe) = (try Place(), try Place())
         try place.write(Array("port=80".utf8))
@@ -138,7 +138,7 @@ struct SessionFileTests {
         #expect(try place.read() == Array("port=80".utf8))
     }
 
-    @Test("The file of another user is refused", .enabled(if: geteuid() == 0))
+    @Test("A session file that another user owns is refused", .enabled(if: geteuid() == 0))
     func otherUser() throws {
         try place.leave(ticket)
         try #require(chown(place.path, 1, 1) == 0)
@@ -161,7 +161,9 @@ struct SessionFileClientTests {
         return dead.ticket
     }
 
-    @Test("Both kinds of client end the session of a dead predecessor", arguments: [false, true])
+    @Test(
+        "ZooKeeperClient and EnsembleClient both close the session that a dead process left in the session file",
+        arguments: [false, true])
     func ends(isEnsemble: Bool) async throws {
         try await withClient { observer, servers in
             try place.leave(try await deadSession(at: servers, owning: "/held"), servers: servers)
@@ -180,7 +182,7 @@ struct SessionFileClientTests {
         }
     }
 
-    @Test("The ticket is there when the session owns a node; a second client is refused; a close leaves nothing")
+    @Test("A connected client stores its ticket, locks other clients out of the file, and empties it on close")
     func living() async throws {
         try await withClient { _, servers in
             let client = try await ZooKeeperClient.connect(to: servers, options: place.options)
@@ -197,7 +199,7 @@ struct SessionFileClientTests {
         }
     }
 
-    @Test("The sessions of an ensemble client share one lock, and the file has the present one")
+    @Test("An EnsembleClient keeps the session file locked across sessions, and stores the current ticket in it")
     func successive() async throws {
         let ensemble = try EnsembleClient(connectingTo: LiveServer.servers, options: place.options)
         for _ in 0..<2 {
@@ -211,7 +213,7 @@ struct SessionFileClientTests {
         #expect(try place.read() == [] && place.refusal() == "")
     }
 
-    @Test("A predecessor that has expired does not disturb the start, and one that is resumed goes on")
+    @Test("A client starts normally if the stored session has expired, and does not close a session that it resumes")
     func expiredAndResumed() async throws {
         try await withClient { _, servers in
             try place.leave(
@@ -229,7 +231,7 @@ struct SessionFileClientTests {
         }
     }
 
-    @Test("A start that finds no server lets go of the file and keeps the predecessor's ticket")
+    @Test("A client that reaches no server releases the session file and leaves the stored ticket in it")
     func unreachable() async throws {
         let server = try FakeServer()
         defer { server.stop() }

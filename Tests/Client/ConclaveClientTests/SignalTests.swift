@@ -11,7 +11,7 @@ struct SignalTests {
     /// No test makes a request, so the client never connects.
     private static let servers = "127.0.0.1:1"
 
-    @Test("SIGTERM and SIGINT cancel the body, and the call returns")
+    @Test("With stopsOnSignal, SIGTERM and SIGINT cancel the body, and withEnsembleClient returns normally")
     func stops() async {
         await #expect(processExitsWith: .success) {
             for signal in [SIGTERM, SIGINT] {
@@ -23,7 +23,7 @@ struct SignalTests {
         }
     }
 
-    @Test("An error other than the cancellation is still thrown")
+    @Test("After a stop signal, withEnsembleClient still throws a body's error that is not a cancellation")
     func ownError() async {
         await #expect(processExitsWith: .success) {
             await #expect(throws: CleanupFailure.self) {
@@ -36,7 +36,7 @@ struct SignalTests {
     }
 
     @Test(
-        "A service that restarts after errors ends if its error followed a signal, and runs again if it did not",
+        "A service that restarts after errors stops if the error followed a signal, and restarts otherwise",
         arguments: [true, false])
     func restart(isSignalled: Bool) async {
         if isSignalled {
@@ -48,7 +48,7 @@ struct SignalTests {
         }
     }
 
-    @Test("A signal that a skipped call has reported does not skip the call after it")
+    @Test("A stop signal skips only one later withEnsembleClient call, and the calls after that run normally")
     func reportedOnce() async {
         await #expect(processExitsWith: .success) {
             #expect(await Self.runsOfRestartedService(signal: SIGTERM) == 1)
@@ -73,7 +73,7 @@ struct SignalTests {
         return runs
     }
 
-    @Test("The library takes no signal unless it is asked to, and none after the call")
+    @Test("Signals are handled only during a call with stopsOnSignal, so a later SIGTERM kills the process")
     func onlyWhenAsked() async {
         await #expect(processExitsWith: .signal(SIGTERM)) {
             try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in }
@@ -84,7 +84,7 @@ struct SignalTests {
         }
     }
 
-    @Test("A repeated signal ends a service that ignores its cancellation")
+    @Test("A repeated SIGTERM kills a service that ignores its cancellation")
     func repeated() async {
         await #expect(processExitsWith: .signal(SIGTERM)) {
             try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in

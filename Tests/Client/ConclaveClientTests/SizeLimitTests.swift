@@ -8,8 +8,7 @@ import Testing
 
 /// Requests, answers and lists of events that are too long, with a server that is played by the test.
 @Suite(.live) struct SizeLimitTests {
-    @Test(
-        "What the server takes for too long throws once, with the user's path and both numbers, and is surely not done")
+    @Test("A request that the server refuses as too large throws with its path, size and limit, and a known outcome")
     func refusedByServer() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -35,7 +34,7 @@ import Testing
         #expect(client.state == .connected)
     }
 
-    @Test("What this client does not send throws with both numbers too")
+    @Test("A request above the client's maximumFrameBytes throws with its size and the limit")
     func refusedByClient() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -49,7 +48,7 @@ import Testing
         #expect(transaction?.code == .badArguments && transaction?.path == "/a")
     }
 
-    @Test("Recipes that try again after a lost connection do not do so for ever with what Apache's server never takes")
+    @Test("A retry loop ends with badArguments after the server twice closes the connection on a large request")
     func closedByServer() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -77,7 +76,7 @@ import Testing
     enum Excess: CaseIterable { case request, answer, server }
 
     @Test(
-        "A read of many nodes that is too much is done in halves, in order, down to one node",
+        "A multi-read that is too large is split in halves, in order, down to single nodes",
         arguments: Excess.allCases)
     func halves(_ excess: Excess) async throws {
         let server = try FakeServer()
@@ -121,7 +120,7 @@ import Testing
         }
     }
 
-    @Test("A watch whose unread events take more than their budget ends, after those that came before")
+    @Test("A persistent watch whose unread events exceed the limit delivers the earlier events, then throws")
     func unreadEvents() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -141,8 +140,7 @@ import Testing
             error?.message == "watch: the reader is 10 events behind, more than 980 bytes (maximumUnreadEventBytes)")
     }
 
-    @Test(
-        "A value that is longer than the server takes is refused alone: no connection is lost, no watch, no other call")
+    @Test("A write above the server's size limit fails without affecting the connection, watches or other calls")
     func smallerServer() async throws {
         try await Self.withServer(maximumFrameBytes: 100_000) { client, _ in
             try await client.create("/a", [1])
@@ -165,7 +163,7 @@ import Testing
         }
     }
 
-    @Test("A client reads and watches what others have written with a higher limit")
+    @Test("A client can read and watch a node that is larger than its own request size limit")
     func largerServer() async throws {
         try await Self.withServer(maximumFrameBytes: 4 << 20) { client, servers in
             try await client.create("/a")
@@ -183,7 +181,7 @@ import Testing
         }
     }
 
-    @Test("Limits that make no sense are refused")
+    @Test("Connecting throws badArguments if a size limit is too small or a credential exceeds the frame limit")
     func options() async throws {
         let wrong: [(inout ZooKeeperClient.Options) -> Void] = [
             { $0.maximumFrameBytes = 1_023 }, { $0.maximumAnswerBytes = 65_535 }, { $0.maximumUnreadEventBytes = -1 },

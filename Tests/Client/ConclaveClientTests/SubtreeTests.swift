@@ -6,7 +6,7 @@ import Testing
 
 /// Subtrees of all shapes are listed and deleted.
 @Suite(.onServer, .live) struct SubtreeTests {
-    @Test("Lists of children longer than a request may be are read, watched and deleted")
+    @Test("A node whose list of children exceeds the request size limit can be listed, watched and deleted")
     func longLists() async throws {
         try await withClient { client, _ in
             let tail = String(repeating: "n", count: 390)
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test("Trees of random shapes are deleted whole, with batches of every size", arguments: 1...8)
+    @Test("deleteSubtree removes exactly the given tree, for random shapes and different batch sizes", arguments: 1...8)
     func randomTrees(_ seed: Int) async throws {
         try await withClient { client, _ in
             var random = SeededRandom(seed: UInt64(seed))
@@ -47,7 +47,7 @@ import Testing
         }
     }
 
-    @Test("Several who delete the same subtree at once do not stop each other")
+    @Test("Several clients can delete the same subtree concurrently, and the subtree is removed")
     func together() async throws {
         try await withClient { client, servers in
             try await client.create("/a")
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test("A cancelled deletion ends with that, and the next one deletes the rest")
+    @Test("A cancelled deleteSubtree throws cancelled, and a second call deletes the remaining nodes")
     func cancelled() async throws {
         try await withClient { client, _ in
             try await client.create("/a")

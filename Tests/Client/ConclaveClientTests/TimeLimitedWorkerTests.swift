@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The thread that writes a session file", .live)
 struct TimeLimitedWorkerTests {
-    @Test("A job has run when the call returns")
+    @Test("A job that finishes within the time limit has run when perform returns")
     func prompt() throws {
         let done = Heard<Int>()
         try TimeLimitedWorker(name: "test", limitMilliseconds: 100_000).perform { done.put(1) }

@@ -11,7 +11,7 @@ struct UnknownOutcomeTests {
     }
 
     @Test(
-        "A write without a readable reply has an unknown outcome, and a read with the same code has not",
+        "A write without a readable reply has an unknown outcome, but a read that fails the same way does not",
         arguments: Mishap.allCases, [true, false])
     func inFlight(mishap: Mishap, isWrite: Bool) async throws {
         let server = try FakeServer()

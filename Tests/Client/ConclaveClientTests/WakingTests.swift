@@ -34,7 +34,9 @@ struct WakingTests {
         }
     }
 
-    @Test("Who waits for a state or for an outage is woken outside of the session's lock", arguments: [false, true])
+    @Test(
+        "A task that waits for a state change or a disconnection is resumed outside the session's lock",
+        arguments: [false, true])
     func outsideOfTheLock(waitsForOutage: Bool) async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let client = try await ZooKeeperClient.connect(to: server.connectString)

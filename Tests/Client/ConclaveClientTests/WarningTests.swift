@@ -21,14 +21,14 @@ struct WarningLimiterTests {
         #expect(lines == [line + "\n", nil, nil, line + " (2 earlier lines were left out)\n"])
     }
 
-    @Test("A topic whose texts differ gets three lines, and does not hide another topic")
+    @Test("Different warnings on one topic are limited to three lines, and do not suppress another topic")
     func topics() {
         var limiter = WarningLimiter()
         #expect((0..<100).compactMap { limiter.line(.warning, topic: 1, "item \($0)", now: start) }.count == 3)
         #expect(limiter.line(.warning, topic: 2, "other", now: start) != nil)
     }
 
-    @Test("Warnings on many topics stop at the limit, and do not hide an error")
+    @Test("Warnings on many topics stop at the overall limit, but an error is still printed")
     func overall() {
         var limiter = WarningLimiter()
         let limit = Limits.printedWarnings.value
@@ -37,7 +37,7 @@ struct WarningLimiterTests {
         #expect(line == "conclave: error: gone\n")
     }
 
-    @Test("The last new line of a topic is held back until the window ends, even if a repeat follows it")
+    @Test("A topic's last new warning over the limit is printed when the window ends, even if a repeat follows it")
     func heldLine() {
         var limiter = WarningLimiter()
         for text in ["a", "b", "c", "d", "lasting", "a"] { _ = limiter.line(.warning, topic: 1, text, now: start) }
@@ -47,7 +47,7 @@ struct WarningLimiterTests {
         #expect(limiter.releaseTime == nil)
     }
 
-    @Test("The lines that are held back stop at the limit, and the others are counted")
+    @Test("The number of delayed warnings is limited, and the omitted warnings are counted")
     func heldLimit() {
         var limiter = WarningLimiter()
         let limit = Limits.printedWarnings.value
@@ -56,7 +56,7 @@ struct WarningLimiterTests {
         #expect(lines.count == limit && lines.first?.hasSuffix("(1 earlier line was left out)\n") == true)
     }
 
-    @Test("A long text is cut")
+    @Test("A message above the length limit is truncated with an ellipsis")
     func length() {
         var limiter = WarningLimiter()
         let text = String(repeating: "x", count: WarningLimiter.textBytes)
@@ -87,7 +87,7 @@ struct WarningLogTests {
         #expect(Self.lines(result).count { $0.contains("has changed the session timeout") } == 1)
     }
 
-    @Test("A line that is held back appears when the window ends, although no other line follows")
+    @Test("A delayed warning is printed when the window ends, although no other warning follows")
     func heldUntilWindowEnds() async throws {
         let heard = OneShot<Void>()
         let log = WarningLog(window: .milliseconds(200)) { if $0.contains("lasting") { heard.fire(()) } }
@@ -95,7 +95,7 @@ struct WarningLogTests {
         try await heard.wait()
     }
 
-    @Test("A line that is held back appears when the process exits")
+    @Test("A delayed warning is printed when the process exits")
     func heldUntilExit() async {
         let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
             for text in ["a", "b", "c", "lasting"] { WarningLog.standardError.write(.warning, topic: 1, text) }
@@ -104,7 +104,7 @@ struct WarningLogTests {
         #expect(Self.lines(result).last == "conclave: warning: lasting (delayed)")
     }
 
-    @Test("An address at which no server answers is a warning long before the connect timeout")
+    @Test("A client whose server refuses every connection prints a warning long before the connect timeout")
     func wrongAddress() async {
         let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
             let server = try FakeServer()
@@ -132,7 +132,7 @@ struct WarningLogTests {
         #expect(Self.lines(result) == [])
     }
 
-    @Test("A file that has taken over descriptor 2 receives nothing")
+    @Test("No warning is written to a file that has replaced standard error as descriptor 2")
     func reusedDescriptor() async {
         await #expect(processExitsWith: .success) {
             let file = try #require(tmpfile())
@@ -143,7 +143,7 @@ struct WarningLogTests {
         }
     }
 
-    @Test("A pipe without a reader neither raises a signal nor gets other flags")
+    @Test("Writing a warning to a pipe without a reader raises no SIGPIPE and leaves the pipe's flags unchanged")
     func brokenPipe() async {
         await #expect(processExitsWith: .success) {
             signal(SIGPIPE, SIG_DFL)

@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 @Suite(.onServer, .live) struct WatchingTests {
-    @Test("One-shot watches see the first change of what they watch")
+    @Test("One-shot watches on data, children and existence each report the first matching change")
     func oneShot() async throws {
         try await withClient { client, servers in
             try await client.create("/a", [1])
@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test("A persistent watch sees everything of its path, a recursive one everything below")
+    @Test("A persistent watch reports every change of its node, and a recursive watch every change in the subtree")
     func persistent() async throws {
         try await withClient { client, servers in
             try await withZooKeeperClient(connectedTo: servers) { watcher in
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test("Watches removed by hand end, and there is nothing to remove afterwards")
+    @Test("removeWatches ends only the watches of the given kind, and a second removal throws noWatcher")
     func removed() async throws {
         try await withClient { client, _ in
             try await client.create("/a")
@@ -78,7 +78,7 @@ import Testing
         }
     }
 
-    @Test("A dropped watch is gone at the server: there is nothing left to remove")
+    @Test("A watch that is dropped is removed from the server, so removeWatches throws noWatcher")
     func dropped() async throws {
         try await withClient { client, _ in
             try await client.create("/a")
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test("Closing ends all watches")
+    @Test("Closing a client ends its one-shot and persistent watches with a closed error")
     func closed() async throws {
         try await withClient { _, servers in
             let client = try await ZooKeeperClient.connect(to: servers)

@@ -6,7 +6,7 @@ import Testing
 /// Servers of Apache and of earlier releases negotiate the timeout anew when a client comes back.
 struct ChangedTimeoutTests {
     @Test(
-        "Hold window, pings and the next request go by the shortest timeout that was told",
+        "The hold window, pings and reconnections use the shortest session timeout that any server has granted",
         arguments: [[3_000, 9_000], [9_000, 3_000], [9_000, 3_000, 9_000]] as [[Int32]])
     func shortest(_ timeouts: [Int32]) throws {
         var talk = try Conversation()
@@ -25,7 +25,7 @@ struct ChangedTimeoutTests {
         #expect(talk.reconnect()?.timeoutMilliseconds == 3_000)
     }
 
-    @Test("A read-only server that tells a longer timeout does not move the hold window")
+    @Test("A read-only server that grants a longer timeout does not extend the hold window")
     func readOnly() throws {
         var talk = try Conversation { $0.allowsReadOnly = true }
         talk.establish()

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ConnectingTests {
     @Test(
-        "A Conclave server that closes a connection is tried again first, then all without a pause",
+        "After a lost connection, the same server is retried first only if it is Conclave, then all without delay",
         arguments: [true, false])
     func returns(isConclave: Bool) throws {
         var talk = try Conversation("a:1,b:1,c:1")
@@ -22,7 +22,7 @@ import Testing
         #expect(tried.count == (isConclave ? 4 : 3) && (tried.first == tried.last) == isConclave)
     }
 
-    @Test("A session comes to be: resolve, connect, ask, connected")
+    @Test("A new session resolves the host, connects, sends the handshake and adopts the negotiated timeout")
     func firstSession() throws {
         var talk = try Conversation()
         talk.start()
@@ -42,7 +42,7 @@ import Testing
             talk.machine.identity == SessionIdentity(session: Conversation.session, password: Conversation.password))
     }
 
-    @Test("Each address of a host is tried before the next host, and each host before a pause")
+    @Test("The client tries every address of a host before the next host, and every host before it backs off")
     func addressesThenHosts() throws {
         var talk = try Conversation("a:1,b:2")
         talk.start()
@@ -63,7 +63,7 @@ import Testing
         #expect(talk.actions() == [.resolve(attempt: 3, first)])
     }
 
-    @Test("A server that does not answer the handshake is left when its share of the timeout has passed")
+    @Test("A server that does not answer the handshake is abandoned after its share of the session timeout")
     func handshakeTimeout() throws {
         var talk = try Conversation("a:1,b:2,c:3")
         talk.start()
@@ -76,7 +76,7 @@ import Testing
         guard case .resolve(2, _)? = actions.last else { return #expect(Bool(false)) }
     }
 
-    @Test("A name that is not resolved in time counts as a failed attempt, and its late answer is ignored")
+    @Test("A DNS lookup that times out counts as a failed attempt, and its late result is ignored")
     func slowResolution() throws {
         var talk = try Conversation("a:1,b:2")
         talk.start()
@@ -88,7 +88,7 @@ import Testing
         #expect(talk.machine.isResolving(2))
     }
 
-    @Test("No session within the connect timeout ends the client as unreachable and names the last cause")
+    @Test("A client without a session at its connect timeout ends as unreachable and reports the last failure")
     func unreachable() throws {
         var talk = try Conversation("a:1", { $0.connectTimeoutMilliseconds = 1_000 })
         talk.start()
@@ -105,7 +105,7 @@ import Testing
         #expect((2_000...2_010).contains(talk.time))
     }
 
-    @Test("A connection cut at each byte of the server's first answer leads to the next attempt")
+    @Test("A connection that is lost at any byte of the connect response leads to an attempt at the next host")
     func cutHandshake() throws {
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -126,7 +126,7 @@ import Testing
         }
     }
 
-    @Test("The server's first answer may come byte by byte")
+    @Test("A connect response that arrives byte by byte establishes the session")
     func bytewise() throws {
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -140,7 +140,7 @@ import Testing
         #expect(talk.actions() == [.changed(.connected)])
     }
 
-    @Test("An error frame in place of the first answer is a failed attempt")
+    @Test("An error reply in place of the connect response drops the connection but does not end the client")
     func garbageHandshake() throws {
         var talk = try Conversation("a:1,b:2")
         talk.start()
@@ -150,7 +150,7 @@ import Testing
         #expect(talk.machine.end == nil)
     }
 
-    @Test("A loss is followed by an attempt at once, with the session, its password and the last zxid")
+    @Test("After a lost connection, the client reconnects at once with its session id, password and last zxid")
     func reattaches() throws {
         var talk = try Conversation()
         talk.establish()
@@ -172,7 +172,7 @@ import Testing
         #expect(talk.actions().statuses == [.reconnected])
     }
 
-    @Test("A server that keeps accepting and dropping is asked less and less often")
+    @Test("The client backs off for up to a second when a server keeps accepting and dropping its connection")
     func flapping() throws {
         var talk = try Conversation()
         talk.establish()
@@ -188,7 +188,7 @@ import Testing
         #expect(pauses.allSatisfy { $0 <= 1_001 })
     }
 
-    @Test("Timeout 0 in the answer ends the session as expired")
+    @Test("A connect response with a timeout of 0 ends the session as expired")
     func expiredOnReconnect() throws {
         var talk = try Conversation()
         talk.establish()
@@ -200,7 +200,7 @@ import Testing
         #expect(throws: RequestFailure.self) { try talk.submit(.ping) }
     }
 
-    @Test("Another session than one's own is never taken up in silence")
+    @Test("A connect response with a different session id ends the session as expired")
     func otherSession() throws {
         var talk = try Conversation()
         talk.establish()
@@ -209,7 +209,7 @@ import Testing
         #expect(talk.machine.end?.cause == .expired)
     }
 
-    @Test("A resumed session is asked for with its password, and its end is told")
+    @Test("Resuming a session sends its id and password, and ends as expired if the server no longer has it")
     func resumed() throws {
         let identity = SessionIdentity(session: Conversation.session, password: Conversation.password)
         var talk = try Conversation("a:1", { $0.resumed = identity })
@@ -224,7 +224,7 @@ import Testing
         #expect(gone.machine.end?.cause == .expired)
     }
 
-    @Test("News of a connection that was given up are ignored")
+    @Test("Late events from an abandoned connection are ignored")
     func staleNews() throws {
         var talk = try Conversation()
         talk.establish()

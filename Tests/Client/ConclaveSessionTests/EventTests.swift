@@ -8,7 +8,7 @@ struct EventTests {
         try Conversation(servers) { $0.recordsEvents = true }
     }
 
-    @Test("Each step is told once, in order, with server, session and reason")
+    @Test("A session reports each connection change once, in order, with the server, session id and reason")
     func steps() throws {
         var talk = try conversation()
         talk.establish()
@@ -32,7 +32,9 @@ struct EventTests {
         #expect(talk.machine.takeEvents(now: talk.now) == [])
     }
 
-    @Test("Changing to a server with a quorum names the server that is left", arguments: ["a:1", "b:1", "c:1"])
+    @Test(
+        "Moving from a read-only server to a server with a quorum reports both servers in its events",
+        arguments: ["a:1", "b:1", "c:1"])
     func changedServer(rich: String) throws {
         var talk = try Conversation("a:1,b:1,c:1") {
             $0.recordsEvents = true
@@ -50,7 +52,7 @@ struct EventTests {
         #expect(events.map(\.server) == [poor?.server, rich])
     }
 
-    @Test("A hold window that has lapsed is told, and that it is open again")
+    @Test("A session reports that its hold window has lapsed, and that it is restored after a reconnection")
     func holdWindow() throws {
         var talk = try conversation()
         talk.establish()
@@ -63,7 +65,7 @@ struct EventTests {
         #expect(talk.machine.takeEvents(now: talk.now) == [])
     }
 
-    @Test("Nothing is kept for nobody")
+    @Test("A session records no events unless recordsEvents is set")
     func nobody() throws {
         var talk = try Conversation()
         talk.establish()

@@ -64,7 +64,7 @@ struct HangTests {
         return (talk, host)
     }
 
-    @Test("A server that hangs is left after 1.1 s, with the session and the hold window")
+    @Test("The client leaves a hung server after 1.1 s, and keeps its session and its hold window")
     func leaves() throws {
         var (talk, hung) = try served()
         let validUntil = talk.machine.validUntil
@@ -73,7 +73,7 @@ struct HangTests {
         #expect(talk.machine.validUntil == validUntil && talk.machine.identity.session == Conversation.session)
     }
 
-    @Test("It has no turn in the first round of the search")
+    @Test("After leaving a hung server, the client skips that server in the first round of attempts")
     func notFirst() throws {
         var (talk, hung) = try served()
         var tried = [try #require(play(&talk, Scene()).next)]
@@ -84,14 +84,14 @@ struct HangTests {
         #expect(tried.count == 3 && !tried.contains(hung))
     }
 
-    @Test("A server that answers heartbeats is not checked, but they do not make up for a ping's answer")
+    @Test("A server that answers heartbeats but no pings gets no health checks, and is left at the read timeout")
     func heartbeats() throws {
         var (talk, _) = try served()
         let outcome = play(&talk, Scene(answersHeartbeats: true), for: 7_000)
         #expect(outcome.checks == 0 && outcome.leftAfter == 6_000)
     }
 
-    @Test("A busy server that answers in order stays, and is checked ever more seldom")
+    @Test("The client stays with a busy Apache server that answers health checks, and checks it less and less often")
     func busy() throws {
         var (talk, _) = try served(isConclave: false)
         let outcome = play(&talk, Scene(own: 20))
@@ -99,7 +99,7 @@ struct HangTests {
     }
 
     @Test(
-        "A silent connection to a Conclave server that answers checks is left after about 2 s, unless it is uploading",
+        "A silent connection to a Conclave server that answers checks is left after 2 s, except during an upload",
         arguments: [0, 500_000])
     func silentConnection(uploadedBytes: Int) throws {
         var (talk, _) = try served()
@@ -108,33 +108,35 @@ struct HangTests {
         #expect(uploadedBytes == 0 ? (2_000...2_400).contains(left ?? 0) : left == nil)
     }
 
-    @Test("A distant server has time for its answer, although another is near")
+    @Test("The client stays with a distant server whose health check is slow, although another server is nearer")
     func distant() throws {
         var (talk, _) = try served(roundTrip: 300)
         #expect(play(&talk, Scene(own: 1_200)).leftAfter == nil)
     }
 
-    @Test("A check that waits behind the client's own upload has the time for that")
+    @Test("The client allows extra time for a health check that is queued behind its own large upload")
     func upload() throws {
         var (talk, _) = try served()
         try talk.submit(.setData(path: "/a", data: [UInt8](repeating: 1, count: 500_000), version: -1))
         #expect(play(&talk, Scene(own: 2_500), for: 4_000).leftAfter == nil)
     }
 
-    @Test("A client that reaches nobody, or everybody late, stays", arguments: [nil, 900] as [Int64?])
+    @Test(
+        "The client stays with its server if all servers answer health checks late or not at all",
+        arguments: [nil, 900] as [Int64?])
     func ownFault(_ delay: Int64?) throws {
         var (talk, _) = try served()
         #expect(play(&talk, Scene(own: delay.map { $0 + 300 }, others: delay)).leftAfter == nil)
     }
 
-    @Test("A client with one server sends neither heartbeats nor checks")
+    @Test("A client with only one server sends neither heartbeats nor health checks")
     func alone() throws {
         var (talk, _) = try served("a:1")
         let outcome = play(&talk, Scene())
         #expect(outcome.checks == 0 && outcome.heartbeats == 0)
     }
 
-    @Test("Connecting goes on to a server that answers after half a second, and gives each next one twice the time")
+    @Test("A stalled handshake is abandoned after 0.5 s if another server answers, and the next one after 1 s")
     func connecting() throws {
         var talk = try Conversation("a:1,b:2,c:3")
         talk.start()

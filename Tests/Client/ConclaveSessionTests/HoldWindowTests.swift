@@ -10,7 +10,7 @@ import Testing
 
     // MARK: The question
 
-    @Test("The server is asked once on each connection, behind the first ping or write")
+    @Test("The client asks once per connection whether the server confirms pings, after the first ping or write")
     func question() throws {
         var talk = try Conversation()
         talk.establish()
@@ -31,7 +31,7 @@ import Testing
         #expect(talk.questions == 1)
     }
 
-    @Test("Nothing is asked behind a close, of a server without a quorum, or if the user has chosen a margin")
+    @Test("No ping confirmation is requested after a close, from a read-only server, or with a custom hold margin")
     func noQuestion() throws {
         var talk = try Conversation()
         talk.establish()
@@ -51,8 +51,7 @@ import Testing
         #expect(talk.machine.validUntil == end(from: 3_000))
     }
 
-    @Test(
-        "Whatever the server answers, or nothing, requests go on; an answer that nobody asked for ends the connection")
+    @Test("Requests continue after any or no reply to the ping confirmation, but an unsolicited reply disconnects")
     func anyAnswer() throws {
         var talk = try Conversation("a:1", { $0.requestTimeoutMilliseconds = 500 })
         for code in [ZooKeeperError.Code.noNode, .noAuth, .unimplemented, .ok, nil] {
@@ -73,7 +72,7 @@ import Testing
 
     // MARK: What it changes
 
-    @Test("What was answered before the server confirms pings counts when it does, and each answer from then on")
+    @Test("Once the server says that it confirms pings, earlier and later ping replies extend the hold window")
     func confirmed() throws {
         var talk = try Conversation()
         talk.establish()
@@ -88,7 +87,7 @@ import Testing
         #expect(talk.machine.validUntil == end(from: 5_000))
     }
 
-    @Test("Elsewhere a ping counts when one is answered that was sent half a tick later")
+    @Test("Without ping confirmation, a ping extends the hold window only after a reply to a request sent 2 s later")
     func unconfirmed() throws {
         var talk = try Conversation()
         talk.establish()
@@ -108,7 +107,7 @@ import Testing
         #expect(talk.machine.validUntil == end(from: 3_000))
     }
 
-    @Test("On another server the window stays, and nothing of the last one's promise is left")
+    @Test("A reconnection keeps the hold window, but pings do not extend it at once until the new server confirms")
     func moved() throws {
         var talk = try Conversation()
         talk.establish()
@@ -130,9 +129,7 @@ import Testing
     // MARK: The rule
 
     /// An Apache follower answers by itself and tells its leader of sessions every half tick, until it dies.
-    @Test(
-        "However pings, pauses and the end of an Apache follower fall, the window closes before the leader ends the session"
-    )
+    @Test("With random pings and a dying Apache follower, the hold window closes before the session expires")
     func model() throws {
         var random = SeededRandom(seed: 1)
         var leastShare = 100

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct HostTests {
     @Test(
-        "Connect strings as every client takes them",
+        "Valid connect strings are parsed into hosts with default ports and a chroot",
         arguments: [
             ("a", ["a:2181"], "/"), ("a:1,b:2", ["a:1", "b:2"], "/"), ("a:1/", ["a:1"], "/"),
             (" a:1 , b ", ["a:1", "b:2181"], "/"),
@@ -19,7 +19,7 @@ import Testing
     }
 
     @Test(
-        "Connect strings that make no sense are refused",
+        "Malformed connect strings are refused",
         arguments: [
             "", ",", "a,,b", "a:", "a:0", "a:65536", "a:x", "[::1", "[::1]5", "a b:1", "a/x/", "a//x", "a/./x", ":1",
             "[]:1",
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(
-        "Paths gain and lose the chroot",
+        "A chroot is added to outgoing paths and removed from incoming paths",
         arguments: [
             ("/", "/a", "/a"), ("/shop", "/", "/shop"), ("/shop", "/a/b", "/shop/a/b"), ("/s/t", "/x", "/s/t/x"),
         ])
@@ -40,21 +40,21 @@ import Testing
         #expect(chroot.visible(full.text) == path.text)
     }
 
-    @Test("Paths outside of the chroot stay as they are", arguments: ["/shopping", "/zookeeper/config", "/", "/sho"])
+    @Test("A path outside the chroot is returned unchanged", arguments: ["/shopping", "/zookeeper/config", "/", "/sho"])
     func outside(_ path: NodePath) {
         let chroot = Chroot("/shop")
         #expect(chroot.visible(path) == path)
         #expect(!chroot.contains(path))
     }
 
-    @Test("A number alone as name below the chroot")
+    @Test("The path of a sequential node with an empty name keeps its trailing slash under a chroot")
     func sequentialRoot() {
         #expect(Chroot("/shop").fullSequential("/") == "/shop/")
         #expect(Chroot.none.fullSequential("/") == "/")
         #expect(Chroot("/shop").fullSequential("/a-") == "/shop/a-")
     }
 
-    @Test("Hosts are shuffled by the seed and go round and round")
+    @Test("The host list is shuffled according to the seed, and then repeats in the same order")
     func rotation() throws {
         let hosts = try ConnectString("a,b,c,d,e").hosts
         var orders: Set<[String]> = []
@@ -72,7 +72,7 @@ import Testing
         #expect(orders.count > 20)
     }
 
-    @Test("Pauses grow to a second, are never longer, and come once a round")
+    @Test("The reconnect backoff pauses once per round of hosts, grows to at most a second, and resets")
     func backoff() {
         var random = SeededRandom(seed: 7)
         var backoff = Backoff()
@@ -91,7 +91,7 @@ import Testing
         #expect(backoff.failures == 0)
     }
 
-    @Test("The ring finds its elements by number through growth, gaps and removal")
+    @Test("SequenceRing agrees with an array model under random appends, removals and lookups by number")
     func ring() {
         struct Item: SequenceNumbered {
             let number: UInt64

@@ -6,7 +6,7 @@ import Testing
 @Suite struct IdentityTests {
     static let credential = SessionCredential(scheme: "digest", secret: Array("u:p".utf8))
 
-    @Test("A credential is sent at once, its answer told, and it is sent again on the next connection before all else")
+    @Test("A credential is sent at once, completes on its reply, and is sent first on the next connection")
     func authenticate() throws {
         var talk = try Conversation()
         talk.establish()
@@ -23,7 +23,7 @@ import Testing
         #expect(talk.requests().first == auth)
     }
 
-    @Test("The answer to a credential survives the loss of the connection")
+    @Test("An authenticate call survives a lost connection and completes with the reply on the next connection")
     func lostAnswer() throws {
         var talk = try Conversation()
         talk.establish()
@@ -35,7 +35,7 @@ import Testing
         #expect(talk.actions().completions == [.done(id)])
     }
 
-    @Test("A refused credential ends the client for good: no further attempt")
+    @Test("A refused credential ends the session, fails pending requests, and schedules no further attempt")
     func refused() throws {
         var talk = try Conversation("a:1,b:2", { $0.credentials = [Self.credential] })
         talk.start()
@@ -50,7 +50,7 @@ import Testing
         #expect(talk.machine.nextDeadline == .distantFuture)
     }
 
-    @Test("A server that insists on SASL ends the client too")
+    @Test("A saslRequired reply ends the session as authenticationFailed")
     func saslRequired() throws {
         var talk = try Conversation()
         talk.establish()
@@ -59,7 +59,7 @@ import Testing
         #expect(talk.machine.end?.cause == .authenticationFailed)
     }
 
-    @Test("Only so many credentials are taken")
+    @Test("A session refuses credentials beyond the limit on their number")
     func limit() throws {
         var talk = try Conversation()
         talk.establish()
@@ -67,7 +67,7 @@ import Testing
         #expect(throws: RequestFailure.self) { try talk.machine.authenticate(Self.credential, now: talk.now) }
     }
 
-    @Test("A read-only server is refused unless allowed")
+    @Test("The client disconnects from a read-only server unless allowsReadOnly is set")
     func readOnlyRefused() throws {
         var talk = try Conversation("a:1,b:2")
         talk.start()
@@ -77,7 +77,7 @@ import Testing
         #expect(talk.machine.status == .connecting)
     }
 
-    @Test("With a read-only server nothing is held, and others are asked for a quorum after 100, 200, 400 ms")
+    @Test("A read-only session has no hold window, probes other servers with backoff, and moves to a quorum")
     func readOnly() throws {
         var talk = try Conversation("a:1,b:2", { $0.allowsReadOnly = true })
         talk.start()
@@ -111,7 +111,7 @@ import Testing
         #expect(talk.machine.validUntil > .start)
     }
 
-    @Test("A session that a quorum knows keeps its number through a read-only server")
+    @Test("A session established with a quorum keeps its id across a connection to a read-only server")
     func readOnlyBetween() throws {
         var talk = try Conversation("a:1,b:2", { $0.allowsReadOnly = true })
         talk.establish()

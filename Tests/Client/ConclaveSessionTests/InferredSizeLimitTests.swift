@@ -20,7 +20,7 @@ import Testing
         func refuses(_ bytes: Int) -> Bool { limit.refuses(bytes, now: now) != nil }
     }
 
-    @Test("One closed connection is no limit, a second one on at least as long a request is")
+    @Test("A request size is refused after two closed connections on requests at least that large, not after one")
     func twice() {
         var story = Story()
         story.close(on: 200_000)
@@ -31,7 +31,7 @@ import Testing
         #expect(!story.refuses(199_999))
     }
 
-    @Test("A shorter one becomes the suspect")
+    @Test("A closed connection on a smaller request restarts the count with the smaller size")
     func shorter() {
         var story = Story()
         story.close(on: 300_000)
@@ -41,7 +41,7 @@ import Testing
         #expect(story.refuses(200_000))
     }
 
-    @Test("While long requests are refused, shorter ones are found out by themselves")
+    @Test("Two closed connections on a smaller request lower a size limit that was already inferred")
     func lowered() {
         var story = Story()
         for _ in 0..<2 { story.close(on: 300_000) }
@@ -51,7 +51,7 @@ import Testing
         #expect(story.refuses(200_000))
     }
 
-    @Test("A length that every server takes is never suspected", arguments: [1, 65_536])
+    @Test("No size limit is inferred for requests of up to 64 KiB", arguments: [1, 65_536])
     func harmless(_ bytes: Int) {
         var story = Story()
         for _ in 0..<10 { story.close(on: bytes) }
@@ -61,7 +61,7 @@ import Testing
         #expect(story.refuses(65_537))
     }
 
-    @Test("What a server has once answered is never refused, however many connections are closed")
+    @Test("A request size that a server has once answered is never refused, however many connections close")
     func taken() {
         var story = Story()
         story.limit.answered(500_000)
@@ -72,7 +72,7 @@ import Testing
         #expect(story.refuses(500_001) && !story.refuses(500_000))
     }
 
-    @Test("An answer to as long a request clears the suspicion and the refusal, one to a shorter one does not")
+    @Test("A reply to a request of the suspected size clears the inferred limit, but a smaller request does not")
     func cleared() {
         for closings in 1...2 {
             var story = Story()
@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test("A server that closes long after it got the request has another reason")
+    @Test("A connection that closes more than two seconds after the request is no evidence of a size limit")
     func late() {
         var story = Story()
         for _ in 0..<10 { story.close(on: 200_000, after: 2_001) }
@@ -94,7 +94,7 @@ import Testing
         #expect(story.refuses(200_000))
     }
 
-    @Test("Two closed connections that are more than a minute apart have nothing to do with each other")
+    @Test("Closed connections that are more than a minute apart do not add up to a size limit")
     func apart() {
         var story = Story()
         for _ in 0..<10 {
@@ -104,7 +104,7 @@ import Testing
         #expect(!story.refuses(200_000))
     }
 
-    @Test("While servers are away, as in an outage, it takes a third one")
+    @Test("During an outage, three closed connections instead of two are needed to infer a size limit")
     func outage() {
         var story = Story()
         for isRefused in [false, false, true] {
@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test("A refusal lasts a minute; then one may try again, and one closed connection renews it")
+    @Test("An inferred size limit expires after a minute, and one more closed connection soon after renews it")
     func again() {
         var story = Story()
         story.close(on: 200_000)

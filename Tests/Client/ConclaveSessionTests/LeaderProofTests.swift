@@ -14,7 +14,9 @@ import Testing
         return talk
     }
 
-    @Test("Of all codes, only those that the leader gives extend the window", arguments: [false, true])
+    @Test(
+        "Only write results that come from the leader extend the hold window, alone or inside a multi",
+        arguments: [false, true])
     func codes(isInsideMulti: Bool) throws {
         for code in (Int32(-130)...0).map(ZooKeeperError.Code.init(rawValue:)) {
             var talk = try established()

@@ -5,7 +5,7 @@ import WireFixtures
 
 struct LoginAnnouncementTests {
     @Test(
-        "A client announces that it has no login only after it has met one of Conclave's servers",
+        "A client announces that it has no login only after it has connected to a Conclave server",
         arguments: [true, false])
     func announcement(isConclave: Bool) throws {
         var conversation = try Conversation()

@@ -23,7 +23,7 @@ struct LoginTests {
         return (talk, try server.verify(response, among: [bob]).confirmation)
     }
 
-    @Test("Nothing is asked before the server has proven that it knows the password")
+    @Test("During a SASL login, no request is sent until the server has proven that it knows the password")
     func order() throws {
         var (talk, confirmation) = try challenged()
         #expect(talk.machine.status == .connecting)
@@ -32,7 +32,9 @@ struct LoginTests {
         #expect(talk.requests().map(\.request) == [.sync(path: "/")])
     }
 
-    @Test("A server that does not prove it ends the session", arguments: [nil, [], Array("rspauth=0".utf8)])
+    @Test(
+        "The session ends as authenticationFailed if the server does not prove that it knows the password",
+        arguments: [nil, [], Array("rspauth=0".utf8)])
     func impostor(token: [UInt8]?) throws {
         var talk = try challenged().talk
         talk.reply(2, .token(token), to: .sasl)
@@ -40,7 +42,7 @@ struct LoginTests {
         #expect(talk.requests() == [])
     }
 
-    @Test("A connection that is lost during the login begins again")
+    @Test("A SASL login starts again from the beginning after a lost connection")
     func lost() throws {
         var talk = try challenged().talk
         talk.reconnect()
@@ -48,7 +50,9 @@ struct LoginTests {
         #expect(talk.requests().map(\.request) == [.sasl(token: [])])
     }
 
-    @Test("With Kerberos the server's last word counts only after it has proven itself", arguments: [false, true])
+    @Test(
+        "A Kerberos login succeeds only if the server has proven its identity before its final reply",
+        arguments: [false, true])
     func kerberos(isProven: Bool) throws {
         var talk = try Conversation("a:1") { $0.usesKerberos = true }
         talk.start()
@@ -68,7 +72,9 @@ struct LoginTests {
         #expect(talk.machine.status == .suspended)
     }
 
-    @Test("A first login without a ticket ends the session, unless that is an outage", arguments: [false, true])
+    @Test(
+        "A first Kerberos login without a ticket ends the session, unless the cause is an outage of the KDC",
+        arguments: [false, true])
     func noTicket(isOutage: Bool) throws {
         var talk = try Conversation("a:1") { $0.usesKerberos = true }
         talk.start()

@@ -3,9 +3,9 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-@Suite("Watches that only save work") struct OptionalWatchTests {
+@Suite("Optional and shared watches") struct OptionalWatchTests {
     @Test(
-        "An optional watch gives way to the watchers that a recursive watch would silence",
+        "An optional recursive watch is not set on a path that has a child watch or a persistent watch",
         arguments: [(WatcherKind.children, false), (.persistent, false), (.data, true), (.recursive, true)])
     func givesWay(other: WatcherKind, isSent: Bool) throws {
         var talk = try Conversation()
@@ -30,7 +30,7 @@ import Testing
         #expect(talk.machine.watcherCount == 0)
     }
 
-    @Test("A shared watch on existence arms nothing beside a persistent watch, and hears that watch's event")
+    @Test("A shared existence watch sets no server watch beside a recursive watch, and fires on that watch's event")
     func sharedExistence() throws {
         var talk = try Conversation()
         talk.establish()

@@ -14,7 +14,7 @@ struct ReadOnlyTests {
         return talk
     }
 
-    @Test("A write that is refused fails alone; reads go on")
+    @Test("A read-only server's refusal of a write fails only that write, and reads still succeed")
     func refusedWrite() throws {
         var talk = try Self.talk()
         let write = try talk.submit(.setData(path: "/a", data: [], version: -1))
@@ -27,8 +27,7 @@ struct ReadOnlyTests {
         #expect(talk.machine.status == .readOnly)
     }
 
-    @Test(
-        "What it has seen there it takes along, so that no server that is behind will do; the session it leaves behind")
+    @Test("After a read-only server, the client reconnects with the last zxid that it saw and asks for a new session")
     func nothingOlder() throws {
         var talk = try Self.talk()
         _ = try talk.submit(.exists(path: "/a", watch: false))
@@ -43,7 +42,7 @@ struct ReadOnlyTests {
         #expect(talk.reconnect()?.session == SessionID(rawValue: 5))
     }
 
-    @Test("Its watches are armed again in the new session, since what was seen last")
+    @Test("Watches set on a read-only server are restored in the new session, relative to the last zxid seen")
     func watches() throws {
         var talk = try Self.talk()
         _ = try talk.arm(.data, "/a")
@@ -54,7 +53,7 @@ struct ReadOnlyTests {
         #expect(watches.data == ["/a"] && watches.relativeZxid == Zxid(rawValue: 1))
     }
 
-    @Test("A server with a quorum that is found too late, after the connection was lost, changes nothing")
+    @Test("A probe that finds a quorum after the read-only connection was lost is ignored")
     func lateAnswer() throws {
         var talk = try Self.talk()
         talk.pass(100)

@@ -6,7 +6,7 @@ import WireFixtures
 @testable import ConclaveSession
 
 @Suite struct RequestTests {
-    @Test("Requests go out in call order with growing numbers, and answers find their callers")
+    @Test("Requests are sent in call order with increasing xids, and each reply completes its own request")
     func order() throws {
         var talk = try Conversation()
         talk.establish()
@@ -24,7 +24,7 @@ import WireFixtures
         #expect(talk.machine.sentCount == 0)
     }
 
-    @Test("Requests made before there is a connection wait and go out in order")
+    @Test("Requests made before the session is established are queued and then sent in order")
     func queued() throws {
         var talk = try Conversation()
         let first = try talk.submit(.sync(path: "/a"))
@@ -42,7 +42,7 @@ import WireFixtures
             ])
     }
 
-    @Test("An answer out of order breaks the connection; what was sent fails with an unknown outcome")
+    @Test("A reply out of order drops the connection and fails the requests in flight with an unknown outcome")
     func outOfOrder() throws {
         var talk = try Conversation()
         talk.establish()
@@ -59,7 +59,7 @@ import WireFixtures
             ])
     }
 
-    @Test("An answer that nobody waits for breaks the connection", arguments: [Int32(5), -2, -4, -8])
+    @Test("An unsolicited reply drops the connection", arguments: [Int32(5), -2, -4, -8])
     func unasked(_ xid: Int32) throws {
         var talk = try Conversation()
         talk.establish()
@@ -69,7 +69,7 @@ import WireFixtures
         #expect(talk.machine.status == .suspended)
     }
 
-    @Test("A lost connection fails what was sent and keeps what was not")
+    @Test("A lost connection fails the requests in flight, and later requests are sent on the next connection")
     func lossFailsSent() throws {
         var talk = try Conversation()
         talk.establish()
@@ -89,7 +89,7 @@ import WireFixtures
         #expect(talk.actions().completions == [.complete(kept, .reply(.path("/b")))])
     }
 
-    @Test("A frame cut at any byte and then the loss of the connection lose that one request")
+    @Test("A connection lost at any byte of a reply fails that request, but not the request answered before it")
     func cutMidFrame() throws {
         var writer = ByteWriter()
         let start = writer.openReplyFrame(xid: 2, zxid: Zxid(rawValue: 4))
@@ -107,7 +107,7 @@ import WireFixtures
         }
     }
 
-    @Test("Many frames in one piece are all read, and none behind the end of the session")
+    @Test("Many replies in one read are all processed, but none after a reply that ends the session")
     func manyFrames() throws {
         var talk = try Conversation()
         talk.establish()
@@ -120,7 +120,7 @@ import WireFixtures
     }
 
     @Test(
-        "A length that cannot be breaks the connection, and a long frame that answers nothing",
+        "A negative frame length, or an oversized frame that answers no request, drops the connection",
         arguments: [[0xFF, 0, 0, 0], [0x7F, 0, 0, 0] + [UInt8](repeating: 0, count: 16)] as [[UInt8]])
     func badLength(_ bytes: [UInt8]) throws {
         var talk = try Conversation()
@@ -129,7 +129,7 @@ import WireFixtures
         #expect(talk.machine.status == .suspended)
     }
 
-    @Test("An answer that cannot be read fails its own request only")
+    @Test("A reply whose body cannot be decoded fails only its own request")
     func unreadableBody() throws {
         var talk = try Conversation()
         talk.establish()
@@ -143,7 +143,7 @@ import WireFixtures
         #expect(completions.last == .done(second))
     }
 
-    @Test("A cancelled request that was sent has its answer swallowed; one that waits is never sent")
+    @Test("A cancelled request is never sent if it was queued, and its reply is discarded if it was in flight")
     func cancelled() throws {
         var talk = try Conversation()
         let waiting = try talk.submit(.sync(path: "/never"))
@@ -160,7 +160,7 @@ import WireFixtures
         #expect(talk.machine.cancel(sent) == nil)
     }
 
-    @Test("A request longer than a frame may be is refused and leaves nothing behind")
+    @Test("A request above the frame limit is refused and not sent, and a request at the limit is sent")
     func tooLong() throws {
         var talk = try Conversation("a:1", { $0.maximumFrameBytes = 100 })
         let atLimit = [UInt8](repeating: 0, count: 100 - 8 - 4 - 2 - 4 - 4)
@@ -177,7 +177,7 @@ import WireFixtures
         #expect(talk.requests().count == 1)
     }
 
-    @Test("More requests than the limit are refused, at the limit they are not")
+    @Test("A request beyond the limit on pending requests is refused as throttled until a reply frees a slot")
     func tooMany() throws {
         var talk = try Conversation("a:1", { $0.maximumPendingRequests = 2 })
         try talk.submit(.sync(path: "/a"))
@@ -194,7 +194,7 @@ import WireFixtures
         try talk.submit(.sync(path: "/c"))
     }
 
-    @Test("A write that the client refuses as too long does not put off the next ping")
+    @Test("A write that the client refuses as too large does not postpone the next ping")
     func refusedWrite() throws {
         var talk = try Conversation { $0.maximumFrameBytes = 100 }
         talk.establish()
@@ -205,7 +205,7 @@ import WireFixtures
         #expect(talk.requests().map(\.xid) == [ReservedXid.ping])
     }
 
-    @Test("A server that says the session has expired ends it; the request and all others hear so")
+    @Test("A sessionExpired reply ends the session and fails all pending requests with that code")
     func expiredByReply() throws {
         var talk = try Conversation()
         talk.establish()
@@ -230,7 +230,9 @@ import WireFixtures
         #expect(talk.actions().statuses == [.over(.closedByClient)])
     }
 
-    @Test("Random conversations complete every request exactly once", arguments: 1...50)
+    @Test(
+        "Every request completes exactly once under random replies, cancellations and lost connections",
+        arguments: 1...50)
     func everyRequestOnce(_ seed: Int) throws {
         var random = SeededRandom(seed: UInt64(seed))
         var talk = try Conversation("a:1,b:2", seed: UInt64(seed))

@@ -7,13 +7,13 @@ import Testing
 private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
 struct RequestPipelineTests {
-    @Test("Numbers of requests start again at 1 after 2^31 - 2")
+    @Test("The xid counter wraps around to 1 after 2^31 - 2")
     func wrap() {
         var xids = XidCounter(next: Int32.max - 2)
         #expect((0..<4).map { _ in xids.take() } == [Int32.max - 2, Int32.max - 1, 1, 2])
     }
 
-    @Test("Queued requests go out in order without the cancelled ones, and are matched only in that order")
+    @Test("Queued requests are sent in order without the cancelled ones, and replies match only in that order")
     func queue() throws {
         var requests = RequestPipeline(SessionOptions())
         let ids = try (0..<3).map { _ in
@@ -27,7 +27,7 @@ struct RequestPipelineTests {
 }
 
 struct KeepAliveTests {
-    @Test("At most eight pings are open, and answers belong to the oldest")
+    @Test("At most eight pings are outstanding, and a reply is matched to the oldest ping")
     func pings() {
         var timers = KeepAlive(timeoutMilliseconds: 9_000)
         for time in Int64(1)...8 { timers.sentPing(now: at(time)) }
@@ -36,7 +36,7 @@ struct KeepAliveTests {
         #expect(timers.pingDeadline == at(2_008))
     }
 
-    @Test("A session expires after four thirds of its timeout, but a late loss leaves two thirds for the search")
+    @Test("A session expires after 4/3 of its timeout, but a loss noticed late still leaves 2/3 to reconnect")
     func expiry() {
         var timers = KeepAlive(timeoutMilliseconds: 9_000)
         timers.established(wantsConfirmation: false, now: at(1_000))
@@ -48,7 +48,7 @@ struct KeepAliveTests {
 }
 
 struct ServerSelectorTests {
-    @Test("The return to a server is one short attempt, and a whole round without backoff follows it")
+    @Test("Returning to the previous server is one short attempt, followed by a full round without backoff")
     func returning() throws {
         var servers = ServerSelector(try ConnectString("a:1,b:1").hosts, seed: 1)
         let first = servers.nextHost(now: at(0))
@@ -64,7 +64,9 @@ struct ServerSelectorTests {
 }
 
 struct SessionJournalTests {
-    @Test("A lapse and its end are told once each, and only if somebody listens", arguments: [true, false])
+    @Test(
+        "The journal reports a lapsed and a restored hold window once each, and only if it is enabled",
+        arguments: [true, false])
     func lapse(isEnabled: Bool) {
         var journal = SessionJournal(isEnabled: isEnabled, session: .none)
         journal.holdLapsed()

@@ -16,7 +16,7 @@ import Testing
         return failure.reason
     }
 
-    @Test("A request that the server takes for too long fails once, with both numbers; what is around it is answered")
+    @Test("A request that the server refuses as too large fails with its size and the limit, and others succeed")
     func refusedByServer() throws {
         for (request, text) in [
             (Self.set(200_000), "200,022"), (.multi([Self.set(100_000), Self.set(100_000)]), "200,063"),
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test("A request that would become a transaction that is too long is told from one that is too long itself")
+    @Test("A refusal because the resulting transaction is too large names the transaction limit in its message")
     func longTransaction() throws {
         var talk = try Conversation()
         talk.establish()
@@ -50,7 +50,7 @@ import Testing
         #expect(Self.reason(talk.actions().first) == reason)
     }
 
-    @Test("BadArguments without the numbers stays what it was")
+    @Test("A badArguments reply without a size and a limit is passed on as an ordinary refusal")
     func otherReason() throws {
         var talk = try Conversation()
         talk.establish()
@@ -59,7 +59,7 @@ import Testing
         #expect(talk.actions() == [.complete(id, .refused(.badArguments))])
     }
 
-    @Test("A refused write proves nothing: the hold does not grow, and the next ping is not postponed")
+    @Test("A write refused as too large neither extends the hold window nor postpones the next ping")
     func holdNotProven() throws {
         var talk = try Conversation()
         talk.establish()
@@ -74,7 +74,7 @@ import Testing
     }
 
     @Test(
-        "An answer that is too long fails its own request with both numbers, in whatever pieces it comes",
+        "An oversized reply fails only its own request, with its size and the limit, however it is split",
         arguments: [1, 7, 100, 100_000])
     func longAnswer(pieceBytes: Int) throws {
         var talk = try Conversation("a:1", { $0.maximumAnswerBytes = 1_000 })
@@ -93,7 +93,7 @@ import Testing
         #expect(actions.dropFirst() == [.complete(next, .reply(.path("/")))])
     }
 
-    @Test("An answer at the limit is taken, one byte more is not")
+    @Test("A reply of exactly maximumAnswerBytes is accepted, and a reply one byte longer is refused")
     func atTheLimit() throws {
         for (limit, isTaken) in [(89, true), (88, false)] {
             var talk = try Conversation("a:1", { $0.maximumAnswerBytes = limit })
@@ -106,7 +106,7 @@ import Testing
         }
     }
 
-    @Test("The watch that came with an answer that was too long is removed again")
+    @Test("The watch set by a request whose reply is too large is removed from the server")
     func longAnswerWithWatch() throws {
         var talk = try Conversation("a:1", { $0.maximumAnswerBytes = 1_000 })
         talk.establish()
@@ -118,7 +118,7 @@ import Testing
         #expect(talk.machine.watcherCount == 0)
     }
 
-    @Test("A long message that answers nothing breaks the connection")
+    @Test("An oversized watch event drops the connection")
     func longNonsense() throws {
         var talk = try Conversation("a:1", { $0.maximumAnswerBytes = 1_000 })
         talk.establish()
@@ -126,7 +126,7 @@ import Testing
         #expect(talk.machine.status == .suspended)
     }
 
-    @Test("A credential that is too long for the server fails authentication with the reason")
+    @Test("A credential that the server refuses as too large fails authentication with its size and the limit")
     func credential() throws {
         var talk = try Conversation()
         talk.establish()
@@ -138,7 +138,7 @@ import Testing
         #expect(talk.machine.end == SessionEnd(.authenticationFailed, reason: reason))
     }
 
-    @Test("A credential that is too long for this client is refused at once and kept by nobody")
+    @Test("A credential above the client's frame limit is refused at once and never sent")
     func ownCredential() throws {
         var talk = try Conversation("a:1", { $0.maximumFrameBytes = 100 })
         talk.establish()
@@ -151,7 +151,7 @@ import Testing
 
     // MARK: Watches after a reconnection
 
-    @Test("Watches that are too long a list for the server are sent again in shorter ones, from then on at once")
+    @Test("A refused oversized setWatches is resent in smaller batches, and later reconnections use that size")
     func rearming() throws {
         var talk = try Conversation()
         talk.establish()
@@ -174,7 +174,7 @@ import Testing
         #expect(Set(again.paths).count == 200)
     }
 
-    @Test("Who has dropped a watch meanwhile does not get it back; a path that never fits ends its watch")
+    @Test("Resending a refused setWatches omits dropped watches, and ends a watch whose path alone is too large")
     func rearmingWithout() throws {
         var talk = try Conversation()
         talk.establish()
@@ -193,7 +193,7 @@ import Testing
         #expect(talk.requests().map(\.request) == [.setWatches(watches)])
     }
 
-    @Test("A server that closes the connection on the list of watches gets shorter ones, until it takes them")
+    @Test("The setWatches batch size is halved each time the server closes the connection on it")
     func rearmingSilently() throws {
         var talk = try Conversation()
         talk.establish()
@@ -210,7 +210,7 @@ import Testing
 
     // MARK: Servers that do not say so
 
-    @Test("A request on which servers twice close the connection is refused from then on, and nothing shorter is")
+    @Test("After servers twice close the connection on a request, the client refuses that size but no smaller one")
     func closedTwice() throws {
         var talk = try Conversation()
         talk.establish()
@@ -236,7 +236,7 @@ import Testing
         }
     }
 
-    @Test("A connection that this side gives up says nothing about lengths")
+    @Test("Connections that the client itself drops are no evidence of a request size limit")
     func ownLoss() throws {
         var talk = try Conversation()
         talk.establish()

@@ -6,7 +6,7 @@ import Testing
 struct StrongReadTests {
     private static let read = ClientRequest.exists(path: "/a", watch: false)
 
-    @Test("A sync goes in front of the read, also of one that has waited for a connection", arguments: [false, true])
+    @Test("A strong read is preceded by a sync, also if it was queued while disconnected", arguments: [false, true])
     func together(waits: Bool) throws {
         var talk = try Conversation()
         talk.establish()
@@ -20,7 +20,7 @@ struct StrongReadTests {
         #expect(talk.actions().completions == [.complete(id, .reply(.stat(.sample)))])
     }
 
-    @Test("If the sync is refused, nobody sees what was read")
+    @Test("A strong read whose sync is refused fails with that error, and its data is discarded")
     func refused() throws {
         var talk = try Conversation()
         talk.establish()
@@ -31,7 +31,7 @@ struct StrongReadTests {
         #expect(talk.actions().completions == [.complete(id, .refused(.notReadOnly))])
     }
 
-    @Test("A read that is too long leaves no sync behind, and a lost one fails once")
+    @Test("An oversized strong read sends no sync, and a strong read that loses its connection fails only once")
     func failures() throws {
         var talk = try Conversation { $0.maximumFrameBytes = 100 }
         talk.establish()

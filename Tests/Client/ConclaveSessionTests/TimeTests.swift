@@ -4,9 +4,7 @@ import ConclaveWire
 import Testing
 
 @Suite struct TimeTests {
-    @Test(
-        "A ping goes out after a third of the timeout without sending what proves the session, a second earlier, and again after its like"
-    )
+    @Test("A ping is sent a third of the timeout, less one second, after the handshake or the last answered write")
     func pings() throws {
         var talk = try Conversation()
         talk.establish()
@@ -26,7 +24,7 @@ import Testing
     }
 
     @Test(
-        "Pings come at least every ten seconds, and for short timeouts after a third",
+        "The ping interval follows the session timeout: at most ten seconds, and a third of a short timeout",
         arguments: [
             (Int32(90_000), Int64(10_000)), (40_000, 10_000), (30_000, 9_000), (6_000, 1_000), (4_500, 1_000),
             (1_500, 500), (300, 100), (1, 1),
@@ -44,7 +42,7 @@ import Testing
         if timeout > 1 { #expect(talk.requests().count == 1) }
     }
 
-    @Test("Two thirds of the timeout without a byte are a lost connection, a byte earlier is not")
+    @Test("The connection is dropped after two thirds of the timeout in silence, and any byte restarts that timer")
     func readTimeout() throws {
         var talk = try Conversation()
         talk.establish()
@@ -60,7 +58,7 @@ import Testing
             talk.actions().filter { $0 != .holdLapsed }.prefix(2) == [.disconnect(link: link), .changed(.suspended)])
     }
 
-    @Test("The hold window counts from the sending of the last answered write and ends before the timeout")
+    @Test("The hold window starts when the last answered write was sent, and ends a margin before the timeout")
     func holdWindow() throws {
         var talk = try Conversation()
         #expect(talk.machine.validUntil == .start)
@@ -88,7 +86,7 @@ import Testing
         #expect(talk.machine.validUntil == Instant(milliseconds: 2_500 + 8_550))
     }
 
-    @Test("An answered ping moves the window, an unanswered one, an event and a credential do not")
+    @Test("An answered ping extends the hold window, but an unanswered ping, an event or an auth reply does not")
     func whatProves() throws {
         var talk = try Conversation()
         talk.establish()
@@ -106,7 +104,7 @@ import Testing
         #expect(talk.machine.validUntil == Instant(milliseconds: sentAt + 8_550))
     }
 
-    @Test("Reads neither move the window nor put off the pings: a follower answers them by itself")
+    @Test("An answered read neither extends the hold window nor postpones the next ping")
     func reads() throws {
         var talk = try Conversation()
         talk.establish()
@@ -120,7 +118,7 @@ import Testing
         #expect(talk.requests() == [SentFrame(xid: ReservedXid.ping, request: .ping)])
     }
 
-    @Test("Answers that come late never move the window back")
+    @Test("A late reply to an older ping does not shorten the hold window")
     func monotonic() throws {
         var talk = try Conversation()
         talk.establish()
@@ -135,7 +133,7 @@ import Testing
         #expect(talk.machine.validUntil == later)
     }
 
-    @Test("The lapse is told once, at its moment, and again only after the window has opened anew")
+    @Test("A lapse of the hold window is reported once, on time, and again only after the window has reopened")
     func lapse() throws {
         var talk = try Conversation("a:1", { $0.holdMarginMilliseconds = 1_000 })
         talk.establish()
@@ -149,7 +147,7 @@ import Testing
         #expect(!talk.actions().contains(.holdLapsed))
     }
 
-    @Test("A reattached session holds from the sending of the request for it")
+    @Test("After a reconnection, the hold window starts when the connect request was sent")
     func holdAfterReconnect() throws {
         var talk = try Conversation()
         talk.establish()
@@ -162,7 +160,7 @@ import Testing
         #expect(talk.machine.validUntil == Instant(milliseconds: asked + 8_550))
     }
 
-    @Test("Without any server the session counts as expired after four thirds of the timeout of silence")
+    @Test("A client that reaches no server expires its session after four thirds of the timeout")
     func localExpiry() throws {
         var talk = try Conversation()
         talk.establish()
@@ -178,7 +176,7 @@ import Testing
         #expect(talk.machine.end?.cause == .expired)
     }
 
-    @Test("A client that was stopped for long first asks a server before it gives its session up")
+    @Test("A client that was paused beyond its timeout still tries to reconnect before it expires its session")
     func stoppedForLong() throws {
         var talk = try Conversation()
         talk.establish()
@@ -191,7 +189,7 @@ import Testing
         #expect(talk.machine.end?.cause == .expired)
     }
 
-    @Test("A request without an answer in time fails as such and takes the connection with it")
+    @Test("A request that times out fails with requestTimeout, and later requests fail with connectionLoss")
     func requestTimeout() throws {
         var talk = try Conversation("a:1", { $0.requestTimeoutMilliseconds = 500 })
         talk.establish()
@@ -212,7 +210,7 @@ import Testing
         #expect(codes == [.requestTimeout, .connectionLoss])
     }
 
-    @Test("A request that waits for a connection longer than allowed fails unsent")
+    @Test("A request that times out while waiting for a connection fails as not sent")
     func queuedTimeout() throws {
         var talk = try Conversation("a:1", { $0.requestTimeoutMilliseconds = 500 })
         let id = try talk.submit(.sync(path: "/a"))
@@ -227,7 +225,7 @@ import Testing
             ])
     }
 
-    @Test("Closing sends the request, waits for its answer after all others, and ends")
+    @Test("Closing sends one closeSession after the pending requests, refuses new ones, and ends on its reply")
     func closing() throws {
         var talk = try Conversation()
         talk.establish()
@@ -248,7 +246,7 @@ import Testing
         #expect(talk.machine.nextDeadline == .distantFuture)
     }
 
-    @Test("From the close on nothing is believed, whatever answers still come")
+    @Test("Closing ends the hold window at once, and later replies do not reopen it")
     func closingEndsTheHold() throws {
         var talk = try Conversation()
         talk.establish()
@@ -261,7 +259,7 @@ import Testing
         #expect(talk.machine.validUntil == .start)
     }
 
-    @Test("Closing ends after three seconds or with the connection, whatever the server does")
+    @Test("An unanswered close ends after three seconds, or as soon as the connection is lost")
     func closingUnanswered() throws {
         var silent = try Conversation()
         silent.establish()
@@ -281,7 +279,7 @@ import Testing
         #expect(failure.wasSent)
     }
 
-    @Test("Closing without a connection ends at once, whatever the state")
+    @Test("Closing an idle or connecting session ends it at once and fails queued requests as not sent")
     func closingEarly() throws {
         var idle = try Conversation()
         idle.machine.close(now: idle.now)

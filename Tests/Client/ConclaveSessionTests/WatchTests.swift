@@ -19,7 +19,8 @@ import Testing
         }
     }
 
-    @Test("Each kind of watch hears what it should, once or again and again", arguments: kinds)
+    @Test(
+        "Each kind of watch fires for exactly its event types, and only persistent kinds fire again", arguments: kinds)
     func matrix(_ kind: WatcherKind) throws {
         for event in [WatchEvent.Kind.created, .deleted, .dataChanged, .childrenChanged] {
             var talk = try Conversation()
@@ -37,7 +38,7 @@ import Testing
         }
     }
 
-    @Test("A recursive watch hears of everything below, at any depth, and of nothing beside")
+    @Test("A recursive watch fires for nodes at any depth below its path, but not for siblings or child lists")
     func recursive() throws {
         var talk = try Conversation()
         talk.establish()
@@ -54,7 +55,7 @@ import Testing
         #expect(talk.actions() == [.fire(root, WatchEvent(.deleted, path: "/"))])
     }
 
-    @Test("Several watchers of one path all hear, in the order of their registration")
+    @Test("Several watchers of one path all fire, in the order of their registration")
     func several() throws {
         var talk = try Conversation()
         talk.establish()
@@ -66,7 +67,7 @@ import Testing
         #expect(talk.actions() == [.fire(first, event), .fire(second, event), .fire(third, event)])
     }
 
-    @Test("A watch is registered when the answer comes: an event before it is another's")
+    @Test("A watch is registered when its reply arrives, so an event before the reply does not fire it")
     func eventBeforeReply() throws {
         var talk = try Conversation()
         talk.establish()
@@ -79,7 +80,7 @@ import Testing
         #expect(talk.actions() == [.fire(watcher, WatchEvent(.dataChanged, path: "/a"))])
     }
 
-    @Test("A refused request arms nothing, except exists of a missing node", arguments: kinds)
+    @Test("A refused request sets no watch, except for exists on a missing node", arguments: kinds)
     func refused(_ kind: WatcherKind) throws {
         var talk = try Conversation()
         talk.establish()
@@ -91,7 +92,7 @@ import Testing
         #expect(talk.machine.watcherCount == (kind == .existence ? 1 : 0))
     }
 
-    @Test("A lost answer leaves no watch behind")
+    @Test("A watch request whose reply is lost leaves no watcher behind")
     func lostAnswer() throws {
         var talk = try Conversation()
         talk.establish()
@@ -103,7 +104,7 @@ import Testing
         #expect(talk.machine.watcherCount == 0)
     }
 
-    @Test("After a reconnection credentials come first, then the watches, then what waited")
+    @Test("After a reconnection, credentials are sent first, then the watches, then the queued requests")
     func rearming() throws {
         var talk = try Conversation("a:1", { $0.credentials = [SessionCredential(scheme: "digest", secret: [1])] })
         talk.establish()
@@ -142,7 +143,7 @@ import Testing
                 == .setWatches(SetWatches(relativeZxid: Zxid(rawValue: 42), exist: ["/e"], child: ["/c"])))
     }
 
-    @Test("An event names its transaction, and other events of the same transaction are asked for after a reconnection")
+    @Test("A watch event carries its zxid, and a reconnection still recovers other events of that transaction")
     func eventZxid() throws {
         var talk = try Conversation()
         talk.establish()
@@ -160,7 +161,7 @@ import Testing
         #expect(missed.zxid == nil && missed == WatchEvent(.dataChanged, path: "/b"))
     }
 
-    @Test("Persistent watches make it setWatches2")
+    @Test("Persistent and recursive watches are restored with setWatches2 after a reconnection")
     func rearmingPersistent() throws {
         var talk = try Conversation()
         talk.establish()
@@ -176,7 +177,7 @@ import Testing
         request.expect(operation: .setWatches2)
     }
 
-    @Test("Many watches are armed again in requests of at most 128 KiB of paths, none left out")
+    @Test("Many watches are all restored after a reconnection, in requests with at most 128 KiB of paths")
     func chunks() throws {
         var talk = try Conversation()
         talk.establish()
@@ -197,7 +198,7 @@ import Testing
         #expect(talk.machine.status == .reconnected)
     }
 
-    @Test("A server that does not take the watches is left")
+    @Test("The client disconnects from a server that refuses its setWatches request")
     func rearmingRefused() throws {
         var talk = try Conversation()
         talk.establish()
@@ -208,7 +209,7 @@ import Testing
         #expect(talk.machine.status == .suspended)
     }
 
-    @Test("Dropping the last watcher of a kind tells the server, dropping one of two does not")
+    @Test("Dropping the last watcher of a kind sends removeWatches, but dropping one of two does not")
     func dropping() throws {
         var talk = try Conversation()
         talk.establish()
@@ -227,7 +228,7 @@ import Testing
         #expect(talk.requests().map(\.request) == [.removeWatches(path: "/a", type: 1)])
     }
 
-    @Test("A watch is not taken from somebody who is just arming the same one")
+    @Test("Dropping a watcher sends no removeWatches while a request for the same watch is in flight")
     func dropWhileArming() throws {
         var talk = try Conversation()
         talk.establish()
@@ -242,7 +243,7 @@ import Testing
         #expect(talk.actions().fired == [.fire(new, WatchEvent(.dataChanged, path: "/a"))])
     }
 
-    @Test("When the new one fails after all, the server is told")
+    @Test("A dropped watch is removed from the server once a pending request for the same watch has failed")
     func dropWhileArmingFails() throws {
         var talk = try Conversation()
         talk.establish()
@@ -254,7 +255,7 @@ import Testing
         #expect(talk.requests().map(\.request) == [.removeWatches(path: "/a", type: 2)])
     }
 
-    @Test("A watch that a cancelled request arms is removed again")
+    @Test("A watch that a cancelled request has set is removed from the server")
     func cancelledArming() throws {
         var talk = try Conversation()
         talk.establish()
@@ -267,7 +268,7 @@ import Testing
         #expect(talk.machine.watcherCount == 0)
     }
 
-    @Test("Beside a persistent watch nothing is removed alone; with the last of all everything is")
+    @Test("On a path with a persistent watch, removeWatches is sent only when the last watcher is dropped")
     func droppingBesidePersistent() throws {
         var talk = try Conversation()
         talk.establish()
@@ -279,7 +280,7 @@ import Testing
         #expect(talk.requests().map(\.request) == [.removeWatches(path: "/a", type: 3)])
     }
 
-    @Test("Dropped watchers are not armed again, and nothing is removed without a connection")
+    @Test("A watcher dropped while disconnected is not restored, and causes no removeWatches request")
     func droppedWhileSuspended() throws {
         var talk = try Conversation()
         talk.establish()
@@ -293,7 +294,7 @@ import Testing
             talk.requests().map(\.request) == [.setWatches(SetWatches(relativeZxid: Zxid(rawValue: 1), data: ["/b"]))])
     }
 
-    @Test("Removing watches by hand ends their watchers when the server agrees, not otherwise")
+    @Test("removeWatches ends the matching watchers only if the server accepts the request")
     func removing() throws {
         var talk = try Conversation()
         talk.establish()
@@ -313,7 +314,7 @@ import Testing
         #expect(talk.actions() == [.endWatch(child, .noWatcher), .done(all)])
     }
 
-    @Test("The end of the session ends every watch")
+    @Test("Session expiry ends every kind of watch with sessionExpired")
     func sessionEnd() throws {
         var talk = try Conversation()
         talk.establish()
@@ -324,7 +325,7 @@ import Testing
         #expect(ended == watchers.map { .endWatch($0, .sessionExpired) })
     }
 
-    @Test("Events lose the chroot; one outside of it stays as it is")
+    @Test("Watch events have the chroot removed from their path, unless the path is outside the chroot")
     func chroot() throws {
         var talk = try Conversation("a:1/shop")
         talk.establish()

@@ -18,7 +18,7 @@ struct ChangedMembersTests {
 
     private func port(_ entry: String) -> Substring { entry.split(separator: ":")[1] }
 
-    @Test("A newcomer replaces a member, which sets its data aside and goes on as a client")
+    @Test("A new replica replaces a member, which sets its data aside and continues as a client")
     func replacement() async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
@@ -62,7 +62,7 @@ struct ChangedMembersTests {
         }
     }
 
-    @Test("One replica with a shorter list stays a member of the stored one, and says who disagrees")
+    @Test("A replica with a shorter member list keeps the stored list, and reports the member that disagrees")
     func wrongList() async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
@@ -75,7 +75,7 @@ struct ChangedMembersTests {
         }
     }
 
-    @Test("A replica that matches no entry and has never been a member is an error")
+    @Test("A new replica that matches no entry of the member list fails to start with badConfiguration")
     func unlisted() async throws {
         try await Replicas.run { replicas in
             let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0, role: .member("a")) }

@@ -34,7 +34,7 @@ struct EmbeddedEnsembleTests {
         }
     }
 
-    @Test("One lost volume is recovered, and two lost volumes begin no new history")
+    @Test("An ensemble recovers one member's lost data directory, but does not become ready after losing two")
     func lostVolumes() async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
@@ -55,7 +55,7 @@ struct EmbeddedEnsembleTests {
         }
     }
 
-    @Test("The secret changes in rolling restarts, after which clients and servers with the old one are refused")
+    @Test("Rolling restarts rotate the secret, after which clients and servers with the old secret are refused")
     func rotation() async throws {
         let (old, new) = (Replicas.secret, "the-second-secret-of-the-test")
         let steps: [(secret: String, alternate: String?)] = [(old, new), (new, old), (new, nil)]
@@ -121,7 +121,7 @@ struct EmbeddedEnsembleTests {
         }
     }
 
-    @Test("A data directory that stays in use or cannot be created, and a port that stays in use, are errors")
+    @Test("A replica fails to start if its data directory is in use or cannot be created, or its port is in use")
     func failedStart() async throws {
         try await Replicas.run { replicas in
             try await replicas.start(0)

@@ -25,7 +25,7 @@ struct ReleasedMembersTests {
         }
     }
 
-    @Test("Two members resume the ensemble with its nodes, and the third joins them")
+    @Test("Two members resume an ensemble from an earlier release's data, and the third member joins them")
     func resume() async throws {
         try await Replicas.run { replicas in
             try copyDirectories(to: replicas, movesPorts: true)
@@ -40,7 +40,7 @@ struct ReleasedMembersTests {
         }
     }
 
-    @Test("A member that is started with other members keeps the stored list and the id in its data")
+    @Test("A member started on an earlier release's data with a different member list keeps its stored list and id")
     func otherMembers() async throws {
         try await Replicas.run { replicas in
             try copyDirectories(to: replicas, movesPorts: false)

@@ -31,7 +31,9 @@ struct ReplicaLifecycleTests {
         }
     }
 
-    @Test("A replica waits with a warning for what its previous process holds, and rejoins", arguments: Held.allCases)
+    @Test(
+        "A replica warns and waits while its previous process holds its files or ports, and then rejoins",
+        arguments: Held.allCases)
     func predecessor(held: Held) async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
@@ -59,7 +61,7 @@ struct ReplicaLifecycleTests {
         }
     }
 
-    @Test("The delay between attempts doubles up to its limit, and starts over after a stable run")
+    @Test("The retry backoff doubles up to 30 seconds, and resets after a run of a minute")
     func backoff() {
         var backoff = RetryBackoff()
         let runs = [0, 0, 0, 0, 0, 0, 59, 60, 0]
@@ -69,7 +71,7 @@ struct ReplicaLifecycleTests {
             ])
     }
 
-    @Test("Before the first quorum, only the timeouts that the caller has chosen end a call")
+    @Test("Before the first quorum, a call still ends at a lock timeout or connect timeout that the caller has set")
     func timeouts() async throws {
         try await Replicas.run { replicas in
             replicas.configure = { $0.client = .init() }
@@ -84,7 +86,7 @@ struct ReplicaLifecycleTests {
         }
     }
 
-    @Test("A replica without a server says why it waits, and becomes ready without any call once it can log in")
+    @Test("A client-only replica warns while it cannot log in, and becomes ready by itself once the members run")
     func plainClient() async throws {
         try await Replicas.run { replicas in
             let client = try await replicas.start(3, role: .client)
@@ -95,7 +97,7 @@ struct ReplicaLifecycleTests {
         }
     }
 
-    @Test("A replica without a server reports a wrong secret as an error, and is not ready")
+    @Test("A client-only replica with a wrong secret reports an authentication error and is not ready")
     func wrongSecret() async throws {
         try await Replicas.run { replicas in
             try await replicas.startAll()
@@ -118,7 +120,7 @@ struct ReplicaLifecycleTests {
         }
     }
 
-    @Test("Every path in the options is mapped, and no other value is")
+    @Test("mappingPaths transforms every file path in the embedded options and leaves other values unchanged")
     func paths() {
         let paths = [
             "dataLogDir", "ssl.keyStore.location", "ssl.trustStore.passwordPath", "conclave.ssl.certificateFile",

@@ -29,7 +29,7 @@ struct ReplicaPlanTests {
         #expect(error?.message.contains(part) == true, "\(error?.message ?? "")", sourceLocation: sourceLocation)
     }
 
-    @Test("Order, case, spaces and the default port change no member's identity")
+    @Test("Order, case, whitespace and an explicit default port in the member list do not change the members' ids")
     func order() throws {
         let first = try #require(plan(on: "shop-0").server?.ensemble)
         let second = try #require(
@@ -40,12 +40,12 @@ struct ReplicaPlanTests {
     }
 
     @Test(
-        "A replica finds its entry by a short or a long host name",
+        "A replica finds its entry in the member list by a short or a fully qualified host name",
         arguments: ["SHOP-1", "shop-1.shop", "shop-1.shop.prod.svc"])
     func hostName(name: String) throws { #expect(try plan(on: name).server?.ensemble?.myID?.rawValue == 2) }
 
     @Test(
-        "A role names its member's host in any spelling that the list accepts, also at another port than 2181",
+        "A member role matches its host in any accepted spelling and on any port, unless it names a wrong port",
         arguments: [
             ("[fd00::10]:3181", "[fd00::10]"), ("[fd00::10]:3181", "FD00::10"), ("a.shop:3181", "a.shop\n"),
             ("a.shop:3181", " A\r\n"),
@@ -56,14 +56,14 @@ struct ReplicaPlanTests {
         expectRefusal(naming: "told to be") { try plan(members, options: .init(role: .member("x.shop:4181"))) }
     }
 
-    @Test("Replicas that continue the members' numbering, or are told so, are clients")
+    @Test("A replica is a client if its host name continues the members' numbering or its role is client")
     func clients() throws {
         #expect(try plan(on: "shop-3").server == nil)
         #expect(try plan(on: "shop-10").server == nil)
         #expect(try plan(on: "worker", options: .init(role: .client)).server == nil)
     }
 
-    @Test("A misspelt or ambiguous name makes no client")
+    @Test("A misspelt or ambiguous host name is refused instead of making the replica a client")
     func misspelling() {
         for typo in ["shpo-2.shop", "shop-22.shop", "shop2.shop", "shop-1.shpo"] {
             expectRefusal(naming: "shop-2 matches none") {
@@ -75,7 +75,7 @@ struct ReplicaPlanTests {
         expectRefusal(naming: "both") { try plan(["a.east", "a.west", "b"], on: "a") }
     }
 
-    @Test("A single server runs only on request")
+    @Test("A single server runs only with the standalone role, which refuses a list of several members")
     func standalone() throws {
         expectRefusal(naming: "is empty") { try plan([]) }
         expectRefusal(naming: "only one") { try plan(["shop-1.shop"]) }
@@ -86,7 +86,7 @@ struct ReplicaPlanTests {
     }
 
     @Test(
-        "An entry that cannot name one further replica is refused",
+        "A malformed, duplicate, wildcard or conflicting entry in the member list is refused",
         arguments: [
             "", "a,b", "a/b", "a;1", "a|b", "a b", "a:0", "a:65534", "0.0.0.0", "localhost", "shop-1", "shop-1:2183",
         ])
@@ -101,7 +101,7 @@ struct ReplicaPlanTests {
         expectRefusal(naming: "limit") { try plan((0...MemberList.limit).map { "shop-\($0)" }) }
     }
 
-    @Test("A short secret is refused, and whitespace at its end does not count")
+    @Test("A secret of fewer than 16 characters is refused, and trailing whitespace is ignored")
     func shortSecret() throws {
         for short in ["", "fifteen-letters", "fifteen-letters\n"] {
             expectRefusal(naming: "16") { try plan(secret: short) }
@@ -110,7 +110,7 @@ struct ReplicaPlanTests {
         #expect(try plan(secret: Self.secret + "\r\n").client.credentials == plan().client.credentials)
     }
 
-    @Test("Without a secret, no entry or setting opens a port beyond loopback")
+    @Test("Without a secret, any member or setting that would listen beyond loopback is refused")
     func loopbackOnly() throws {
         expectRefusal(naming: "secret") { try plan(secret: nil) }
         expectRefusal(naming: "secret") { try plan(["127.a", "127.b", "127.c"], secret: nil, on: "127.a") }
@@ -125,7 +125,7 @@ struct ReplicaPlanTests {
         }
     }
 
-    @Test("Settings override the defaults, which purge old files")
+    @Test("Server settings override the embedded defaults, and old files are purged by default")
     func settings() throws {
         let options = EmbeddedEnsembleOptions(serverSettings: ["zookeeper.tickTime": "700", "admin.serverPort": "8080"])
         let server = try #require(plan(options: options).server)
@@ -136,7 +136,7 @@ struct ReplicaPlanTests {
     }
 
     @Test(
-        "Unknown keys, and keys that would undo the arguments, are refused",
+        "A server setting that is unknown or would override the ensemble's arguments is refused",
         arguments: [
             "sslQuorom", "server.4", "dataDir", "zookeeper.sessionRequireClientSASLAuth", "quorum.auth.enableSasl",
         ])
@@ -144,7 +144,7 @@ struct ReplicaPlanTests {
         expectRefusal(naming: key) { try plan(options: .init(serverSettings: [key: "false"])) }
     }
 
-    @Test("A client with TLS turns the member's port into a TLS port, which needs a key")
+    @Test("Client TLS options make the member's client port a TLS port, which requires a key store")
     func tls() throws {
         var options = EmbeddedEnsembleOptions(client: .init(tls: .init(trustFile: "ca.pem")))
         expectRefusal(naming: "ssl.keyStore.location") { try plan(options: options) }

@@ -18,7 +18,7 @@ struct BarrierWithdrawalTests {
         return barrier
     }
 
-    @Test("Attempts that time out behind it send nothing")
+    @Test("An attempt to enter a double barrier that times out behind a pending withdrawal sends no request")
     func timeouts() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try servers.ensembleClient()
@@ -34,7 +34,9 @@ struct BarrierWithdrawalTests {
         }
     }
 
-    @Test("The next attempt enters alone, with the same session or with the next", arguments: [false, true])
+    @Test(
+        "After a pending withdrawal, the next attempt enters as the only member, in the same or a new session",
+        arguments: [false, true])
     func goesOn(losesSession: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try servers.ensembleClient()
@@ -50,7 +52,9 @@ struct BarrierWithdrawalTests {
         }
     }
 
-    @Test("The wait ends with its task, and with the client", arguments: [false, true])
+    @Test(
+        "An attempt waiting behind a pending withdrawal ends when its task is cancelled or its client closes",
+        arguments: [false, true])
     func ends(closes: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try servers.ensembleClient()

@@ -21,7 +21,7 @@ struct DefaultWarningTests {
         }
     }
 
-    @Test("Locks print nothing and call no hooks until a hold is lost")
+    @Test("A lock on a client without instruments prints nothing until its hold is lost, and then prints a warning")
     func lostHold() async throws {
         try await withClient { client, lines, peer in
             let lock = DistributedLock(client, at: "/lock")
@@ -45,7 +45,7 @@ struct DefaultWarningTests {
         }
     }
 
-    @Test("Items that become dead letters are reported with the missing key, without their data, and only a few times")
+    @Test("Undecodable queue items cause a limited number of warnings that name the missing field but no data")
     func deadLetters() async throws {
         try await withClient { client, lines, peer in
             try await DistributedQueue<NewerJob>(peer, at: "/jobs").put(contentsOf: (0..<20).map { _ in NewerJob() })
@@ -61,7 +61,7 @@ struct DefaultWarningTests {
         }
     }
 
-    @Test("An item that is given back after its last delivery is reported")
+    @Test("A queue item that is given back after its last allowed delivery causes a dead-letter warning")
     func deliveryLimit() async throws {
         try await withClient { client, lines, _ in
             let jobs = DistributedQueue<Job>(client, at: "/jobs", deliveries: 2)
@@ -73,7 +73,7 @@ struct DefaultWarningTests {
         }
     }
 
-    @Test("A put that times out after its first batch has an unknown outcome, and is no outage")
+    @Test("A queue put that times out after its first batch has an unknown outcome, and is not marked unavailable")
     func partialPut() async throws {
         try await withClient { client, _, _ in
             let jobs = DistributedQueue<Job>(client, at: "/jobs", limit: 1)

@@ -9,7 +9,7 @@ struct EnsembleClockTests {
     private static let hour = Duration.seconds(3_600)
     private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
-    @Test("A timeout of an hour ends when the clock is moved, and who holds goes on to hold")
+    @Test("Advancing the test clock by an hour times out a lock waiter, while the holder keeps the lock")
     func deadline() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let grant = try await DistributedLock(try await ensemble.connect(options: Self.patient), at: "/l").acquire()
@@ -25,7 +25,7 @@ struct EnsembleClockTests {
         }
     }
 
-    @Test("A session that is cut off survives a short time, and expires with its timeout")
+    @Test("A disconnected session survives a short advance of the test clock, and expires after its timeout")
     func sessions() async throws {
         try await withTestEnsemble { ensemble in
             let client = try await ensemble.connect(options: Self.patient)
@@ -45,7 +45,7 @@ struct EnsembleClockTests {
         }
     }
 
-    @Test("Servers and clients share the time of day")
+    @Test("The test clock's time of day applies to both a client's delay queue and the servers' timestamps")
     func timeOfDay() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let client = try await ensemble.connect(options: Self.patient)
@@ -60,7 +60,7 @@ struct EnsembleClockTests {
         }
     }
 
-    @Test("Time does not go back, and strangers are not cut off")
+    @Test("A test ensemble refuses to move its clock backwards or to cut off a client that it did not create")
     func refusals() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             await #expect(throws: ZooKeeperError(.badArguments)) { try await ensemble.advance(by: .seconds(-1)) }

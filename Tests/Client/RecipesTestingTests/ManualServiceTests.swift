@@ -56,7 +56,7 @@ struct ManualServiceTests {
     private static func untilCancelled() async { _ = try? await OneShot<Void>().wait() }
 
     @Test(
-        "The services that are run here are those of the manual",
+        "The example services in these tests and in the benchmark match the text of the manual",
         arguments: [
             ("ServerApplications", "runBilling", #filePath), ("LeaderElection", "Singleton(", #filePath),
             ("ServerApplications", "runBilling", #filePath + "/../../../../Benchmarks/FirstService/FirstService.swift"),
@@ -72,7 +72,9 @@ struct ManualServiceTests {
         for example in examples { #expect(source.contains(example.filter { !$0.isWhitespace }), "\(example)") }
     }
 
-    @Test("At a shutdown the next leader begins only after the last batch", arguments: [true, false])
+    @Test(
+        "When a service shuts down, the next leader is elected only after the old leader's work has ended",
+        arguments: [true, false])
     func shutdown(isWholeService: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (leads, isCancelled, mayEnd) = (OneShot<Void>(), OneShot<Void>(), OneShot<Void>())
@@ -132,7 +134,7 @@ struct ManualServiceTests {
         }
     }
 
-    @Test("A server that hangs does not hold up cancelled scopes")
+    @Test("Cancelled lock, group and progress scopes return without waiting for a hung server")
     func hungServer() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let ensemble = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(40)))
@@ -155,7 +157,7 @@ struct ManualServiceTests {
         }
     }
 
-    @Test("A body that ignores its cancellation holds a shutdown up for one session timeout, and no longer")
+    @Test("A lock body that ignores cancellation delays a shutdown by at most one session timeout")
     func stubborn() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let ensemble = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(30)))

@@ -5,7 +5,7 @@ import RecipesTesting
 import TestLanes
 import Testing
 
-@Suite("Schedules and agreements on a clock that is moved", .live)
+@Suite("Schedules and agreements on a test clock", .live)
 struct RecipesInTimeTests {
     private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
@@ -24,7 +24,7 @@ struct RecipesInTimeTests {
         }
     }
 
-    @Test("A nightly job runs once in each of the nights around a change of the clocks")
+    @Test("A nightly job runs exactly once per night across the change to daylight saving time")
     func nights() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             // 2027-03-26 12:00 UTC.
@@ -44,7 +44,7 @@ struct RecipesInTimeTests {
         }
     }
 
-    @Test("With a dead coordinator a participant aborts at the timeout, and not before")
+    @Test("If an agreement's coordinator dies, a participant aborts at the timeout and not before")
     func deadCoordinator() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let (party, doomed) = (Party(), try await ensemble.connect(options: Self.patient))
@@ -66,7 +66,7 @@ struct RecipesInTimeTests {
         }
     }
 
-    @Test("A coordinator without a server says that the outcome is unknown")
+    @Test("A proposal made while all servers are down fails with operationTimeout, meaning an unknown outcome")
     func outage() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let client = try await ensemble.connect(options: Self.patient)
@@ -80,7 +80,7 @@ struct RecipesInTimeTests {
         }
     }
 
-    @Test("A change that is proposed again keeps its timeout")
+    @Test("A change that is proposed again keeps the timeout of its first proposal")
     func secondProposal() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let side = Agreement<String>(try await ensemble.connect(options: Self.patient), at: "/a")
@@ -100,7 +100,7 @@ struct RecipesInTimeTests {
         }
     }
 
-    @Test("Old changes are forgotten, but not one that a participant has prepared and not carried out")
+    @Test("An agreement prunes old changes, except a change that a participant has prepared but not carried out")
     func forgetting() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let client = try await ensemble.connect(options: Self.patient)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The last release", .live)
 struct ReleasedProgramTests {
-    @Test("A program of the last release compiles, and does the same")
+    @Test("A program written for the last release still compiles and produces the same results")
     func program() async throws {
         let seen = try await runReleasedProgram()
         #expect(

@@ -36,7 +36,7 @@ struct TestEnsembleTests {
     }
 
     @Test(
-        "Whatever happens to the servers, one at a time holds the lock, and no count is lost",
+        "Under every ensemble fault, a lock has one holder at a time and no guarded increment is lost",
         arguments: EnsembleFault.allCases)
     func lock(fault: EnsembleFault) async throws {
         try await withTestEnsemble { ensemble in
@@ -91,7 +91,7 @@ struct TestEnsembleTests {
         }
     }
 
-    @Test("An expired session loses its lock, and the next in line gets it")
+    @Test("A session that the test ensemble expires loses its lock, and the next waiter acquires it")
     func expired() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
             let (first, second) = (try await ensemble.connect(), try await ensemble.connect())
@@ -104,7 +104,7 @@ struct TestEnsembleTests {
         }
     }
 
-    @Test("An ensemble that is in pieces when its test ends is put together, and its sessions are closed")
+    @Test("Stopping a test ensemble after a partition and a crash closes its sessions and stops all servers")
     func brokenEnd() async throws {
         let ensemble = try await TestEnsemble.start(servers: 3, observers: 1)
         let client = try await ensemble.connect()

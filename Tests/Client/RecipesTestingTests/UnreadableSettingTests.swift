@@ -35,7 +35,7 @@ struct UnreadableSettingTests {
         }
     }
 
-    @Test("A live setting that starts without the right to read throws from ready, and recovers")
+    @Test("A live setting that starts without read permission throws from ready, and recovers once it is granted")
     func refusedAtFirst() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try await servers.connect()

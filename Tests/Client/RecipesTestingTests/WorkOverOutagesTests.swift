@@ -7,7 +7,7 @@ import TestLanes
 import Testing
 
 /// Queues, double barriers, monitors and boards while servers are away, sessions are lost and clients close.
-@Suite("Work over outages", .live)
+@Suite("Recipes during outages and lost sessions", .live)
 struct WorkOverOutagesTests {
     private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
@@ -18,7 +18,7 @@ struct WorkOverOutagesTests {
         for await _ in session.states {}
     }
 
-    @Test("Whoever waits for an item, for room or for a connection goes on with the next session")
+    @Test("Queue calls that wait for an item, for capacity or for a connection continue in the next session")
     func queues() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (ensemble, other) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
@@ -46,7 +46,7 @@ struct WorkOverOutagesTests {
         }
     }
 
-    @Test("A member of a double barrier waits on with the next session, to enter and to leave")
+    @Test("A double barrier member keeps waiting to enter and to leave after its session is replaced")
     func barrier() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (ensemble, client) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
@@ -73,7 +73,7 @@ struct WorkOverOutagesTests {
         }
     }
 
-    @Test("A scope of a double barrier whose session is lost under its body does not report success")
+    @Test("A double barrier scope throws sessionExpired if its session is lost while the body runs")
     func barrierScope() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let ensemble = try servers.ensembleClient()
@@ -88,7 +88,9 @@ struct WorkOverOutagesTests {
         }
     }
 
-    @Test("Time without a connection is not silence, and time with one still is", arguments: [false, true])
+    @Test(
+        "A heartbeat monitor counts only the time that it is connected towards a member's silence",
+        arguments: [false, true])
     func heartbeats(_ losesSession: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let ensemble = try servers.ensembleClient(options: Self.patient)
@@ -121,7 +123,9 @@ struct WorkOverOutagesTests {
         }
     }
 
-    @Test("The last report of a worker arrives with the next session", arguments: [false, true])
+    @Test(
+        "A progress worker's final report is delivered in the next session if its session is lost",
+        arguments: [false, true])
     func lastReport(_ endsInOutage: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let ensemble = try servers.ensembleClient()
@@ -171,7 +175,8 @@ struct WorkOverOutagesTests {
     enum Work: CaseIterable { case delivery, worker, barrier, membership }
 
     @Test(
-        "A client that is closed cancels a body, and keeps its session until that has ended", arguments: Work.allCases)
+        "Closing a client cancels a recipe's running body, and keeps the session until the body has ended",
+        arguments: Work.allCases)
     func closing(_ work: Work) async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (client, other) = (try await servers.connect(), try await servers.connect())

@@ -4,7 +4,7 @@ import Foundation
 import Testing
 
 @Suite struct DirectoryLockTests {
-    @Test("A directory is free although a copy of the lock's descriptor is open, as in a program that is being started")
+    @Test("A released directory lock can be taken again while a duplicate of its descriptor is still open")
     func sharedDescriptor() throws {
         let directory = try ConclaveSystem.TemporaryDirectory(prefix: "conclave")
         defer { directory.remove() }

@@ -4,9 +4,11 @@ import TestLanes
 import Testing
 
 /// Telling a program's own code.
-@Suite("Telling of events", .live)
+@Suite("Delivering events to a listener", .live)
 struct EventDispatcherTests {
-    @Test("Events are heard in order, and those behind the limit push out the oldest", arguments: [0, 1])
+    @Test(
+        "The event dispatcher delivers events in order, and drops the oldest when its backlog exceeds the limit",
+        arguments: [0, 1])
     func limit(beyond: Int) async {
         let limit = Limits.undeliveredEvents.value
         let heard = Heard<Int>()

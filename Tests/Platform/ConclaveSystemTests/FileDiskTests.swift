@@ -24,7 +24,7 @@ final class TemporaryDirectory {
 
     private func path(_ name: String) -> String { directory.path + "/" + name }
 
-    @Test("What is written is read back, and reads end with the file")
+    @Test("FileDisk reads back the bytes written at each offset, and a read stops at the end of the file")
     mutating func writesAndReads() throws {
         let file = try disk.create(path("a"))
         defer { disk.close(file) }
@@ -44,7 +44,7 @@ final class TemporaryDirectory {
         #expect(try disk.size(of: file) == 2)
     }
 
-    @Test("Large transfers are whole")
+    @Test("FileDisk writes and reads three megabytes completely in one call each")
     mutating func large() throws {
         let file = try disk.create(path("a"))
         defer { disk.close(file) }
@@ -55,7 +55,7 @@ final class TemporaryDirectory {
         #expect(back == bytes)
     }
 
-    @Test("Making a file that exists fails, opening one that does not too")
+    @Test("Creating an existing file fails with exists, and operations on a missing path fail with notFound")
     mutating func existence() throws {
         #expect(try !disk.exists(path("a")))
         disk.close(try disk.create(path("a")))
@@ -79,7 +79,7 @@ final class TemporaryDirectory {
         )
     }
 
-    @Test("Folders are made with those above, listed in order and told from files")
+    @Test("FileDisk creates directories with their parents, lists them sorted, and refuses a file in their place")
     mutating func folders() throws {
         try disk.createDirectory(path("x/y/z"))
         try disk.createDirectory(path("x/y/z"))
@@ -92,7 +92,7 @@ final class TemporaryDirectory {
         #expect(try disk.list(path("x")) == ["a", "c", "y"])
     }
 
-    @Test("Renaming replaces")
+    @Test("Renaming a file replaces an existing file at the destination")
     mutating func renames() throws {
         let file = try disk.create(path("new"))
         try disk.write(file, ([5] as [UInt8]).span, at: 0)
@@ -105,7 +105,7 @@ final class TemporaryDirectory {
         #expect(try disk.size(of: read) == 1)
     }
 
-    @Test("Reserved space reads as zeros and never shrinks a file")
+    @Test("Preallocated space reads as zeros, and preallocating never shrinks a file")
     mutating func preallocates() throws {
         let file = try disk.create(path("a"))
         defer { disk.close(file) }
@@ -120,7 +120,7 @@ final class TemporaryDirectory {
         #expect(bytes[2...].allSatisfy { $0 == 0 })
     }
 
-    @Test("A folder has room for little, and not for more than any disk holds; asking leaves nothing behind")
+    @Test("hasRoom is true for one byte and false for an impossible size, and leaves no file behind")
     mutating func room() throws {
         #expect(try disk.hasRoom(for: 1, in: directory.path))
         #expect(try !disk.hasRoom(for: .max / 4, in: directory.path))
@@ -140,7 +140,7 @@ final class TemporaryDirectory {
         #expect(spaces.map { $0?.totalBytes } == [4096, 4096])
     }
 
-    @Test("A descriptor is among the last ones when none or few have a higher number")
+    @Test("isAmongLast is true only if the descriptor's number is within the given count of the process limit")
     func lastDescriptors() throws {
         let descriptor = try FileDescriptor.reserve()
         defer { descriptor.close() }
@@ -151,7 +151,7 @@ final class TemporaryDirectory {
     }
 
     #if os(Linux)
-    @Test("A full disk says that it is full")
+    @Test("Writing to a full disk fails with the reason full")
     mutating func full() throws {
         let file = try disk.openForWriting("/dev/full")
         defer { disk.close(file) }
@@ -159,13 +159,13 @@ final class TemporaryDirectory {
     }
     #endif
 
-    @Test("Errors name the path and the call")
+    @Test("A disk error's description names the path, the system call and the cause")
     mutating func messages() throws {
         let error = #expect(throws: DiskError.self) { try disk.open("/nowhere/at all") }
         #expect(error?.description == "/nowhere/at all: open: No such file or directory")
     }
 
-    @Test("A directory is locked once, and the second server learns by whom")
+    @Test("A locked directory refuses a second lock, names the holder's process id, and is free after release")
     func locks() throws {
         var first: DirectoryLock? = try DirectoryLock(directory.path)
         let failure = #expect(throws: DirectoryLock.Failure.self) { _ = try DirectoryLock(directory.path) }

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct MachineTests {
-    @Test("The clock goes forward, and the time of day is Foundation's")
+    @Test("The monotonic clock does not go backwards, and the wall clock agrees with Foundation's Date")
     func clocks() {
         let first = SystemClock.now()
         let second = SystemClock.now()
@@ -15,13 +15,13 @@ import Testing
         #expect(abs(difference) < 60_000)
     }
 
-    @Test("Random bytes come in any number and differ")
+    @Test("SystemRandom returns the requested number of bytes, and different bytes on each call")
     func random() {
         for count in [0, 1, 7, 8, 9, 16, 100] { #expect(SystemRandom.bytes(count).count == count) }
         #expect(SystemRandom.bytes(16) != SystemRandom.bytes(16))
     }
 
-    @Test("Threads run their body on a thread of their own and are joined by anybody, often")
+    @Test("A ThreadHandle runs its body on another thread, and can be joined more than once")
     func threads() throws {
         let seen = Mutex<UInt>(0)
         let thread = try ThreadHandle(name: "a name longer than the system takes") {
@@ -33,13 +33,13 @@ import Testing
         #expect(seen.withLock { $0 } != ThreadHandle.currentID)
     }
 
-    @Test("Errors say the call and the system's words")
+    @Test("A SystemError names the call and the errno text, and a descriptor shortage is recognised")
     func errors() {
         #expect(SystemError("bind", errno: .addressInUse).description == "bind: Address already in use")
         #expect(Errno.tooManyOpenFiles.isDescriptorShortage && !Errno.brokenPipe.isDescriptorShortage)
     }
 
-    @Test("The process knows its descriptors, memory and CPU time")
+    @Test("Process statistics report plausible descriptor counts, memory use and CPU time")
     func statistics() throws {
         let statistics = ProcessStatistics.current()
         #expect(try #require(statistics.openDescriptors) >= 3)
@@ -48,7 +48,7 @@ import Testing
         #expect(try #require(statistics.residentBytes) > 1_000_000)
     }
 
-    @Test("The limit of descriptors is raised as far as the system allows, and never lowered")
+    @Test("The file descriptor limit is raised as far as the system allows, and never lowered")
     func descriptorLimit() throws {
         #expect(ProcessStatistics.raisedLimit(soft: 1_024, hard: 4_096, ceiling: .max) == 4_096)
         #expect(ProcessStatistics.raisedLimit(soft: 256, hard: .max, ceiling: 10_240) == 10_240)
@@ -58,14 +58,14 @@ import Testing
         #expect(raised >= before.soft && raised == ProcessStatistics.descriptorLimits()?.soft)
     }
 
-    @Test("The process knows its command line and its program")
+    @Test("ProcessEnvironment reports the command-line arguments and the path of the executable")
     func commandLine() throws {
         #expect(ProcessEnvironment.arguments == CommandLine.arguments)
         #expect(ProcessEnvironment.words(["not", "given"]) == [Array("not".utf8), Array("given".utf8)])
         #expect(FileManager.default.isExecutableFile(atPath: try #require(ProcessEnvironment.executable)))
     }
 
-    @Test("Signals come as a sequence, those of different kinds to those who asked")
+    @Test("Each signal stream receives the kind of signal that it subscribed to")
     func signals() async throws {
         let changed = try Signals.stream(of: [.windowChanged])
         let users = try Signals.stream(of: [.user2])
@@ -79,7 +79,7 @@ import Testing
         #expect(Signal.terminate.description == "SIGTERM")
     }
 
-    @Test("A child's exit code, signal and environment are right")
+    @Test("A child process gets its environment and reports its exit code or signal, and a missing program throws")
     func children() async throws {
         let coded = try ChildProcess(["sh", "-c", "exit $CODE"], environment: ["CODE": "7", "HOME": nil])
         #expect(await coded.wait() == .exited(code: 7))
@@ -97,7 +97,7 @@ import Testing
         #expect(throws: SystemError.self) { _ = try ChildProcess([]) }
     }
 
-    @Test("Signals reach all of a child's process group")
+    @Test("A signal to a child with its own process group reaches every process in the group")
     func groups() async throws {
         let directory = try TemporaryDirectory()
         let path = directory.path + "/pipe"
@@ -117,7 +117,7 @@ import Testing
         #expect(!child.signal(.terminate))
     }
 
-    @Test("Both outputs of a child go where they are told to, and its input is empty then")
+    @Test("A child with redirected output writes stdout and stderr to the given pipe, and reads an empty stdin")
     func output() async throws {
         let pipe = try FileDescriptor.pipe()
         defer { pipe.read.close() }
@@ -129,7 +129,7 @@ import Testing
         #expect(result == .bytes(10) && String(decoding: bytes[..<10], as: UTF8.self) == "out\nerror\n")
     }
 
-    @Test("A child ignores no signal although its parent ignores some")
+    @Test("A child process is killed by SIGPIPE although its parent ignores that signal")
     func defaults() async throws {
         Signals.ignoreBrokenPipe()
         let child = try ChildProcess(["sh", "-c", "kill -PIPE $$; exit 1"])

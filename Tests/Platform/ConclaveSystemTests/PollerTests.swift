@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct PollerTests {
-    @Test("A descriptor is told while it is ready, and only in what it was added for")
+    @Test("The poller reports a descriptor for as long as it is ready, and only for the registered interest")
     func levels() throws {
         var poller = try SystemPoller()
         defer { poller.close() }
@@ -34,7 +34,7 @@ import Testing
         #expect(poller.eventCount == 0)
     }
 
-    @Test("A reset is told without an interest, and bytes are not")
+    @Test("With an empty interest, the poller reports a connection reset but not incoming bytes")
     func reset() throws {
         var poller = try SystemPoller()
         defer { poller.close() }
@@ -59,7 +59,7 @@ import Testing
         #expect(poller.event(at: 0) == PollEvent(key: 2, readiness: .broken))
     }
 
-    @Test("Another thread ends the wait, also before it begins")
+    @Test("The waker ends the poller's wait from another thread, also if it is signalled before the wait")
     func wakes() throws {
         var poller = try SystemPoller()
         defer { poller.close() }
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test("A deadline ends the wait, not before its time")
+    @Test("The poller's wait ends without events at its deadline, and not before")
     func deadlines() throws {
         var poller = try SystemPoller()
         defer { poller.close() }

@@ -27,7 +27,7 @@ import Testing
         #expect(numbers == [-1, -1] && error == EBADF)
     }
 
-    @Test("A process notices that its parent has changed, and does not act before that")
+    @Test("The parent-exit handler runs when the parent's process id changes, and not before")
     func parentExit() async throws {
         let answers = Mutex<[Int32]>([7, 7, 1])
         let unread = OneShot<Int>()
@@ -37,7 +37,7 @@ import Testing
         #expect(try await unread.wait() == 0)
     }
 
-    @Test("A stopped child has not ended, and can still be signalled")
+    @Test("A stopped child process is not reported as ended, and can still be killed")
     func stoppedChild() async throws {
         let child = try ChildProcess(["sleep", "60"])
         #expect(child.signal(.stop))

@@ -18,20 +18,20 @@ struct ProcessTableTests {
         return ProcessTable.read(from: folder.path, as: 7)?.map(\.id).sorted()
     }
 
-    @Test("The table of the own namespace is read, also that of an old kernel")
+    @Test("The process table is read from the /proc of the same PID namespace, also on a kernel without NSpid")
     func own() throws {
         #expect(try read(status: "Name:\tsh\nPid:\t7\nPPid:\t1\nNSpid:\t7\n") == [1, 7])
         #expect(try read(status: "Name:\tsh\nPid:\t7\nPPid:\t1\n") == [1, 7])
     }
 
-    @Test("A missing or empty /proc is no table, rather than one of nobody")
+    @Test("A missing or empty /proc gives no process table instead of an empty one")
     func missing() throws {
         #expect(ProcessTable.read(from: "/nowhere/proc", as: 7) == nil)
         #expect(try read(status: nil, processes: []) == nil)
         #expect(try read(status: "Pid:\t7\n", processes: []) == nil)
     }
 
-    @Test("The table of another namespace is not believed, although it has a process of the same number")
+    @Test("The /proc of another PID namespace gives no process table, even if it has a process with the same id")
     func foreign() throws {
         #expect(try read(status: nil) == nil)
         #expect(try read(status: "Pid:\t4711\n") == nil)
@@ -39,7 +39,7 @@ struct ProcessTableTests {
         #expect(try read(status: "Pid:\t7\nNSpid:\t7\t7\n") == nil)
     }
 
-    @Test("The system's table has this process, with its parent")
+    @Test("The system's process table contains this process with its parent's id")
     func system() throws {
         let own = try #require(ProcessTable.read()?.first { $0.id == ProcessEnvironment.processID })
         #expect(own.parent == ParentProcess.id && !own.isZombie)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct SocketAddressTests {
     @Test(
-        "Numeric addresses are read and printed as people write them",
+        "Numeric IPv4 and IPv6 socket addresses are parsed, and printed in their canonical form",
         arguments: [
             ("127.0.0.1:2181", "127.0.0.1:2181"), ("0.0.0.0:0", "0.0.0.0:0"),
             ("255.255.255.255:65535", "255.255.255.255:65535"),
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(
-        "What is no numeric address with a port is refused",
+        "Text that is not a numeric address with a valid port is refused as a socket address",
         arguments: [
             "", ":", "127.0.0.1", "127.0.0.1:", "127.0.0.1:65536", "127.0.0.1:-1", "127.0.0.1: 1", "127.1:1",
             "0x7f.0.0.1:1",
@@ -30,7 +30,7 @@ import Testing
         ])
     func refused(text: String) { #expect(SocketAddress(text) == nil) }
 
-    @Test("Hosts are read with and without brackets")
+    @Test("A numeric host is parsed with or without IPv6 brackets, and a host name is refused")
     func hosts() {
         #expect(SocketAddress(host: "::1", port: 5)?.javaDescription == "[0:0:0:0:0:0:0:1]:5")
         #expect(SocketAddress(host: "[::1]", port: 5)?.javaDescription == "[0:0:0:0:0:0:0:1]:5")
@@ -38,7 +38,7 @@ import Testing
         #expect(SocketAddress(host: "example.org", port: 5) == nil)
     }
 
-    @Test("Names with a port are cut at the last colon")
+    @Test("A host and port are split at the last colon, and unbracketed colons or non-ASCII digits are refused")
     func split() throws {
         let named = try #require(SocketAddress.split("zoo-1.example.org:2181"))
         #expect(named.host == "zoo-1.example.org" && named.port == 2181)
@@ -48,21 +48,21 @@ import Testing
         #expect(SocketAddress.split("a:١") == nil)
     }
 
-    @Test("Java's form has all eight groups")
+    @Test("The Java form of an IPv6 address spells out all eight groups")
     func javaForm() {
         #expect(SocketAddress(host: "::1", port: 2181)?.javaHost == "0:0:0:0:0:0:0:1")
         #expect(SocketAddress(host: "::1", port: 2181)?.javaDescription == "[0:0:0:0:0:0:0:1]:2181")
         #expect(SocketAddress.loopback(port: 2181).javaDescription == "127.0.0.1:2181")
     }
 
-    @Test("Bytes are in network order")
+    @Test("A socket address gives its bytes in network order")
     func bytes() throws {
         #expect(SocketAddress.ipv4(10, 1, 2, 3, port: 1).bytes == [10, 1, 2, 3])
         let address = try #require(SocketAddress("[102:304::f0e]:1"))
         #expect(address.bytes == [1, 2, 3, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x0F, 0x0E])
     }
 
-    @Test("Loopback and any are known as such")
+    @Test("Loopback and wildcard addresses are recognised for IPv4 and IPv6")
     func kinds() {
         #expect(SocketAddress.loopback(port: 1).isLoopback && SocketAddress("[::1]:1")?.isLoopback == true)
         #expect(SocketAddress.ipv4(127, 9, 9, 9, port: 1).isLoopback)
@@ -71,7 +71,7 @@ import Testing
                 && SocketAddress.any6(port: 1).isAny)
     }
 
-    @Test("The resolver takes numbers as they are and knows this machine")
+    @Test("The resolver returns a numeric host unchanged, resolves localhost, and refuses invalid names")
     func resolver() throws {
         #expect(try Resolver.resolve(host: "10.0.0.1", port: 7) == [.ipv4(10, 0, 0, 1, port: 7)])
         let local = try Resolver.resolve(host: "localhost", port: 2181)
@@ -81,7 +81,7 @@ import Testing
         #expect(throws: Resolver.Failure.self) { try Resolver.resolve(host: "a\u{0}b", port: 1) }
     }
 
-    @Test("The resolver answers aside", .live)
+    @Test("A background lookup of localhost calls back with at least one address", .live)
     func resolverAside() async throws {
         let result: Result<[SocketAddress], Resolver.Failure> = try await awaitCallback { finish in
             Resolver.resolveInBackground(host: "localhost", port: 1) { finish($0) }

@@ -30,7 +30,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
 }
 
 @Suite(.live) struct SocketTests {
-    @Test("A connection carries bytes both ways and tells its addresses")
+    @Test("A connected socket sends and receives bytes, and reports its local and peer addresses")
     func carries() throws {
         let (client, server, listener) = try connectedPair()
         defer { for socket in [client, server, listener] { socket.close() } }
@@ -48,7 +48,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         try client.setKeepAlive()
     }
 
-    @Test("IPv6 listeners take IPv4 connections, unless told not to")
+    @Test("An IPv6 wildcard listener accepts IPv4 connections, unless onlyIPv6 is set")
     func bothFamilies() throws {
         let listener = try Socket.listen(on: .any6(port: 0))
         defer { listener.close() }
@@ -68,7 +68,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         only.close()
     }
 
-    @Test("A port in use and a port that nobody listens on say so")
+    @Test("Listening on a used port fails with addressInUse, and connecting to an unused port is refused")
     func failures() throws {
         let listener = try Socket.listen(on: .loopback(port: 0))
         let address = try #require(listener.localAddress)
@@ -90,7 +90,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         }
     }
 
-    @Test("The end of a stream, a broken pipe and a reset are told apart")
+    @Test("A socket distinguishes the end of the stream, a connection reset and a broken pipe")
     func ends() throws {
         let (client, server, listener) = try connectedPair()
         defer { listener.close() }
@@ -105,7 +105,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         client.close()
     }
 
-    @Test("A full socket takes a part and then nothing")
+    @Test("A send that exceeds the socket buffer is partial, and the next send would block")
     func partial() throws {
         let (left, right) = try Socket.pair()
         defer {
@@ -122,7 +122,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         #expect(left.send(many, from: count) == .wouldBlock)
     }
 
-    @Test("A reserved port stays reserved, whether somebody listens there or not")
+    @Test("A reserved port can be listened on repeatedly, and cannot be reserved a second time")
     func reservedPort() throws {
         let port = try ReservedPort()
         #expect(port.number > 0)

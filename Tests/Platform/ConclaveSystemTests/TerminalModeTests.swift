@@ -17,7 +17,7 @@ import Testing
         return (FileDescriptor(rawValue: keyboard), FileDescriptor(rawValue: program))
     }
 
-    @Test("Raw mode gives every key at once and is taken back")
+    @Test("Raw terminal mode delivers every key at once, and restore brings back line editing and echo")
     func rawMode() throws {
         let (keyboard, program) = try makeTerminal()
         defer {
@@ -48,7 +48,7 @@ import Testing
         #expect(restored.c_lflag & tcflag_t(ICANON | ECHO) == tcflag_t(ICANON | ECHO))
     }
 
-    @Test("What is no terminal has no size and cannot be raw")
+    @Test("A descriptor that is not a terminal has no window size and cannot be put into raw mode")
     func noTerminal() throws {
         let null = try FileDescriptor.reserve()
         defer { null.close() }

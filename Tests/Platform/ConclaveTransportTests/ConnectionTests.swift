@@ -7,7 +7,7 @@ import Testing
 import TransportFixtures
 
 @Suite(.live) struct ConnectionTests {
-    @Test("Bytes come and go, and the statistics count them")
+    @Test("A connection echoes bytes of any length, and its statistics count the bytes and the system calls")
     func echo() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder(onReceive: { $0.send($1) })
@@ -26,7 +26,7 @@ import TransportFixtures
         }
     }
 
-    @Test("All that one turn writes leaves with one call")
+    @Test("All output that a connection writes in one turn of the event loop is sent with one system call")
     func batches() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -53,7 +53,7 @@ import TransportFixtures
         }
     }
 
-    @Test("What is in no hurry leaves with what follows, at its deadline, or when the connection is finished")
+    @Test("Output passed to sendLater is sent with the next write, at its deadline, or when the connection finishes")
     func later() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -81,7 +81,7 @@ import TransportFixtures
         }
     }
 
-    @Test("What a small socket does not take is sent when there is room, in order, and then told")
+    @Test("Output that overflows the socket buffer is sent in order later, and the delegate learns when it drains")
     func partialWrites() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -119,7 +119,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A peer that never reads is reset at the limit, and others are served on")
+    @Test("A peer that never reads is disconnected at the output limit, and other connections are still served")
     func neverReads() async throws {
         try await withLoop { loop in
             var options = Connection.Options()
@@ -150,7 +150,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Exactly the limit may wait, one byte more may not")
+    @Test("A connection buffers output up to exactly its limit, and closes at one byte more")
     func limit() async throws {
         try await withLoop { loop in
             var options = Connection.Options()
@@ -177,7 +177,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A reset is told as such, reading or paused")
+    @Test("A reset by the peer is reported as connectionReset, whether or not reading is paused")
     func resets() async throws {
         try await withLoop { loop in
             for isPaused in [false, true] {
@@ -198,7 +198,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A peer that has finished sending still gets answers")
+    @Test("A peer that has half-closed its connection still receives replies")
     func halfClose() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder(onEnd: { connection in
@@ -215,7 +215,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A peer's end does not keep the loop busy while its answers are worked out")
+    @Test("After a peer half-closes, the connection reports the end once and stops reading from the socket")
     func endIsToldOnce() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder(onEnd: { _ in })
@@ -231,7 +231,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Finishing sends what waits, then ends, although the peer's bytes are still coming")
+    @Test("Finishing a connection delivers all pending output and then closes, although the peer keeps sending")
     func finishes() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder(onReceive: { connection, _ in
@@ -251,7 +251,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A peer that does not take the last bytes is reset in time")
+    @Test("A finishing connection closes with flushTimeout if the peer does not read the remaining output")
     func finishTimesOut() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -265,7 +265,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A peer that never ends is closed in time after everything was sent")
+    @Test("A finished connection closes at its timeout if the peer has read everything but never closes")
     func lingeringTimesOut() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -281,7 +281,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Paused reading leaves bytes with the system until it is resumed")
+    @Test("A connection with paused reading delivers no bytes until reading is resumed")
     func pauses() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder()
@@ -299,7 +299,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Closing from within a callback is told afterwards, once, and nothing is received after it")
+    @Test("Closing a connection inside a callback is reported once, after the callback, and sends nothing more")
     func closesInside() async throws {
         try await withLoop { loop in
             let depth = Atomic(0)
@@ -322,7 +322,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A loop that ends closes its connections and tells why")
+    @Test("An event loop that shuts down closes its connections with the reason loopEnded")
     func loopEnds() async throws {
         let loop = try EventLoop(name: "ending")
         let recorders = (0..<10).map { _ in ConnectionRecorder() }
@@ -356,7 +356,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Many connections are echoed at once")
+    @Test("One event loop echoes on 100 concurrent connections, and watches none of them after they close")
     func manyConnections() async throws {
         try await withLoop { loop in
             let recorder = ConnectionRecorder(onReceive: { $0.send($1) })

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 @Suite(.live) struct EventLoopTests {
-    @Test("Work runs on the loop in the order of submission")
+    @Test("Submitted work runs on the event loop's thread in the order of submission")
     func submits() async throws {
         try await withLoop { loop in
             let log = Heard<Int>()
@@ -22,7 +22,7 @@ import Testing
         }
     }
 
-    @Test("Work from many threads all runs, that of each thread in order")
+    @Test("Work submitted from several threads all runs, in order for each thread")
     func manyThreads() async throws {
         try await withLoop { loop in
             let log = Heard<(thread: Int, number: Int)>()
@@ -39,7 +39,7 @@ import Testing
         }
     }
 
-    @Test("Timers run by deadline, past ones at once, cancelled ones never and free at once")
+    @Test("Timers fire in deadline order, and a cancelled timer never fires and is removed at once")
     func timers() async throws {
         try await withLoop { loop in
             let log = Heard<String>()
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test("A timer that sets itself again for now does not keep others away")
+    @Test("A timer that keeps rescheduling itself for now does not starve submitted work")
     func greedyTimer() async throws {
         try await withLoop { loop in
             let isStopped = Atomic(false)
@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test("Work that submits itself again does not keep descriptors and timers away")
+    @Test("Work that keeps resubmitting itself does not starve descriptors or timers")
     func greedyWork() async throws {
         try await withLoop { loop in
             let isStopped = Atomic(false)
@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test("Hooks run at the end of each turn until they are removed")
+    @Test("A beforeWaiting hook runs at the end of each turn of the event loop until it is removed")
     func hooks() async throws {
         try await withLoop { loop in
             let log = Heard<String>()
@@ -116,7 +116,7 @@ import Testing
         }
     }
 
-    @Test("A descriptor removed in the turn that found it ready is not told, nor is its successor by mistake")
+    @Test("A pending event of a removed descriptor reaches neither its handler nor the next user of its slot")
     func staleEvents() async throws {
         try await withLoop { loop in
             let (first, firstPeer) = try Socket.pair()
@@ -152,7 +152,7 @@ import Testing
         }
     }
 
-    @Test("A watch is told again until its cause is gone, and in what it was updated to")
+    @Test("A watched descriptor is reported for as long as it is ready, according to its current interest")
     func interest() async throws {
         try await withLoop { loop in
             let (left, right) = try Socket.pair()
@@ -179,7 +179,7 @@ import Testing
         }
     }
 
-    @Test("Shutdown runs all that was submitted, tells the watched and drops the timers")
+    @Test("Shutting down an event loop runs all submitted work, notifies descriptor handlers and frees the timers")
     func shutdown() async throws {
         let loop = try EventLoop(name: "ending")
         let (left, right) = try Socket.pair()
@@ -217,7 +217,7 @@ import Testing
         right.close()
     }
 
-    @Test("After the end work still runs, one item at a time")
+    @Test("After an event loop has ended, submitted work still runs serially, but watching a descriptor fails")
     func afterTheEnd() async throws {
         let loop = try EventLoop(name: "ended")
         let log = Heard<Int>()
@@ -245,7 +245,7 @@ import Testing
         #expect(error?.errno == .cancelled)
     }
 
-    @Test("Ending a loop while many threads submit loses nothing")
+    @Test("No work is lost when an event loop shuts down while several threads submit")
     func racingShutdown() async throws {
         for _ in 0..<20 {
             let loop = try EventLoop(name: "race")
@@ -263,7 +263,7 @@ import Testing
         }
     }
 
-    @Test("An ended loop leaves no descriptor and no memory behind")
+    @Test("An event loop that has ended is deallocated and leaves no descriptor open")
     func noLeak() async throws {
         weak var leaked: EventLoop?
         do {

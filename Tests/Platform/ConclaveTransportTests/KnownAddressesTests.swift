@@ -21,7 +21,7 @@ struct KnownAddressesTests {
         }
     }
 
-    @Test("A lookup has a deadline only if the name has addresses, and a short one while lookups are slow")
+    @Test("A lookup has a deadline only if the name has cached addresses, and a short one while lookups are slow")
     func deadlines() {
         var known = KnownAddresses()
         #expect(known.beginLookup(of: "a", now: time(0)) == nil)

@@ -34,7 +34,7 @@ import TransportFixtures
         return (listener, address)
     }
 
-    @Test("Connections are accepted with their address, and outlive the listener")
+    @Test("A listener accepts connections with their peer address, and they stay open after the listener closes")
     func accepts() async throws {
         try await withLoop { loop in
             let log = Heard<Event>()
@@ -57,7 +57,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A connector connects, is refused, times out, or is cancelled in silence")
+    @Test("A connector reports success, refusal or timeout, and does not call back after it is cancelled")
     func connectors() async throws {
         try await withLoop { loop in
             let log = Heard<Event>()
@@ -110,7 +110,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Without descriptors the listener pauses, closes those who wait, serves the others on and comes back")
+    @Test("When descriptors run out, the listener closes new connections, serves existing ones, and later recovers")
     func shortage() async throws {
         try await withLoop { loop in
             let log = Heard<Event>()
@@ -141,7 +141,7 @@ import TransportFixtures
         }
     }
 
-    @Test("Whoever would take one of the last descriptors finds the connection closed at once")
+    @Test("The listener closes a new connection at once if it would use one of the reserved descriptors")
     func reserved() async throws {
         try await withLoop { loop in
             let log = Heard<Event>()
@@ -162,7 +162,7 @@ import TransportFixtures
         }
     }
 
-    @Test("A connection that is given up while it waits is no reason to rest")
+    @Test("A connection that is aborted before it is accepted does not pause the listener")
     func aborted() async throws {
         try await withLoop { loop in
             let log = Heard<Event>()

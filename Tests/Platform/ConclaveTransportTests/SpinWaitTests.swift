@@ -13,13 +13,13 @@ struct SpinWaitTests {
         return (won, lost)
     }
 
-    @Test("A loop stays awake for short waits and sleeps through long ones, also if they take turns")
+    @Test("An event loop spins for short waits and sleeps for long waits, even when they alternate")
     func patterns() {
         #expect(count { _, _ in false } == (0, 0))
         #expect(count { _, _ in true } == (9_998, 0))
         #expect(count { wait, _ in wait.isMultiple(of: 2) } == (4_999, 0))
     }
 
-    @Test("A loop that keeps the processor from whom it waits for soon gives up")
+    @Test("An event loop soon stops spinning if spinning itself makes the waits long, as on a single processor")
     func oneProcessor() { #expect(count { _, isAwake in !isAwake }.lost < 50) }
 }

@@ -3,7 +3,7 @@ import ConclaveTransport
 import Testing
 
 @Suite struct TimerHeapTests {
-    @Test("Timers fire by deadline, and those of one deadline in the order they were made")
+    @Test("Timers fire in deadline order, and timers with the same deadline in the order of their creation")
     func order() {
         var heap = TimerHeap<String>()
         for (time, name) in [(30, "c"), (10, "a1"), (20, "b"), (10, "a2"), (10, "a3")] {
@@ -35,7 +35,7 @@ import Testing
         #expect(heap.count == 0)
     }
 
-    @Test("Cancelled timers leave nothing behind")
+    @Test("Cancelling a timer frees its payload, and its slot is reused")
     func leavesNothing() {
         final class Payload {}
         var heap = TimerHeap<Payload>()
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(
-        "Any mixture of additions, cancellations and firings agrees with a sorted list",
+        "The timer heap agrees with a sorted list under random additions, cancellations and firings",
         arguments: 0..<20 as Range<UInt64>)
     func model(seed: UInt64) {
         var random = SeededRandom(seed: seed)

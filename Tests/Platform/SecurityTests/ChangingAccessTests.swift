@@ -11,13 +11,13 @@ import ToolFixtures
 
 @testable import ConclaveReplica
 
-@Suite("Who gets in, while a server runs", .live)
+@Suite("Access control changes on a running server", .live)
 struct ChangingAccessTests {
     private func untilSuspended(_ client: ZooKeeperClient) async {
         for await state in client.states where state != .connected { break }
     }
 
-    @Test("The tool revokes: that client's connection ends, and the others stay", .openSSL)
+    @Test("Revoking a certificate with the tool disconnects that client, keeps other clients, and is audited", .openSSL)
     func revocation() async throws {
         let (folder, other) = (try Folder(), try Authority())
         let keys = folder.path + "/keys"
@@ -58,7 +58,9 @@ struct ChangingAccessTests {
                 "operation=login\tresult=failure\tport=client\treason=the certificate of the client (CN=thief)"))
     }
 
-    @Test("Key and certificate may be two files, and an alternative name the identity", .openSSL)
+    @Test(
+        "A server loads its key and certificate from two files, and can use a DNS name as a client's identity",
+        .openSSL)
     func twoFiles() async throws {
         let authority = try Authority()
         let folder = authority.folder
@@ -79,7 +81,7 @@ struct ChangingAccessTests {
         }
     }
 
-    @Test("A password changes by way of two, a broken file changes nothing, and a user who is removed is closed")
+    @Test("Reloading the users file rotates a password, ignores a broken file, and disconnects a removed user")
     func users() async throws {
         let folder = try Folder()
         let lines = [
@@ -113,7 +115,7 @@ struct ChangingAccessTests {
         }
     }
 
-    @Test("New data is closed to other users, and open data is warned of")
+    @Test("A new data directory is private, and a directory that other users can read causes a warning")
     func dataDirectory() async throws {
         let folder = try Folder()
         let (data, disk) = (folder.path + "/data", FileDisk())
@@ -132,7 +134,7 @@ struct ChangingAccessTests {
     }
 
     @Test(
-        "A header without a colon may be all password, and is not repeated",
+        "An admin authorization header without a colon is refused, and the error does not repeat its text",
         arguments: ["sasl a hush", "digest a hush", "hush"])
     func header(_ text: String) {
         var caller = AdminCaller(address: "a", ServerOptions())
@@ -140,7 +142,7 @@ struct ChangingAccessTests {
         #expect(reason != "" && !reason.contains("hush") && !caller.isSignedIn)
     }
 
-    @Test("Refusals are written ten times a second and a hundred times a minute at each port, and the rest is told")
+    @Test("Refusals are logged at most 10 times a second and 100 times a minute per port, and the rest are counted")
     func ledger() {
         var ledger = RefusalLogLimiter()
         func written(_ port: AccessPort, second: Int64) -> [String] {

@@ -11,7 +11,9 @@ struct EngineTests {
 
     init() throws { authority = try Authority() }
 
-    @Test("Both know each other after a handshake byte by byte, and long messages pass new keys", arguments: versions)
+    @Test(
+        "A byte-by-byte TLS handshake identifies both peers, and long messages arrive intact across key updates",
+        arguments: versions)
     func conversation(version: TLSSettings.Version) throws {
         var pair = try EnginePair(authority.client { $0.versions = version...version }, authority.server(), pieces: 1)
         #expect(pair.server.engine.peer?.subject == "CN=alice" && pair.client.engine.isPeer(at: "127.0.0.1"))
@@ -30,7 +32,9 @@ struct EngineTests {
         #expect(isWhole && pair.client.plaintext == [7, 7, 7] && pair.failures == "")
     }
 
-    @Test("A session is resumed with its identity, but not by another context", arguments: versions)
+    @Test(
+        "A TLS session is resumed with the client's identity, but not by a different server context",
+        arguments: versions)
     func resumption(version: TLSSettings.Version) throws {
         let (client, server) = (try authority.client { $0.versions = version...version }, try authority.server())
         for (server, isResumed) in [(server, false), (server, true), (try authority.server(), false)] {
@@ -42,7 +46,7 @@ struct EngineTests {
         }
     }
 
-    @Test("A certificate for another host is refused, unless that check is off")
+    @Test("A server certificate for another host is refused, unless host verification is off")
     func hosts() throws {
         let server = try authority.context(authority.issue("zk1", hosts: ["elsewhere.example"]))
         for host in ["zk1", "127.0.0.1"] {
@@ -53,7 +57,9 @@ struct EngineTests {
         #expect(throws: SecurityError.self) { try EnginePair(authority.client(), server, host: "") }
     }
 
-    @Test("A certificate of another authority is refused by either side, and its owner is told", arguments: versions)
+    @Test(
+        "Client and server both refuse a certificate from an untrusted CA, and the errors explain why",
+        arguments: versions)
     func strangers(version: TLSSettings.Version) throws {
         let other = try Authority("other")
         let stranger = try authority.context(other.issue("eve", hosts: ["localhost"])) {
@@ -70,7 +76,7 @@ struct EngineTests {
             asServer.client.failure.hasSuffix("is not signed by a CA in \(authority.trust); its issuer is CN=other"))
     }
 
-    @Test("A certificate outside of its time is refused with the date")
+    @Test("A certificate that has expired or is not yet valid is refused, and the error gives the date")
     func times() throws {
         let old = try EnginePair(authority.context(authority.issue("old", days: -9 ... -2)), authority.server())
         #expect(old.server.failure.hasSuffix("(CN=old) expired on \(authority.now.adding(days: -2))"))
@@ -80,7 +86,9 @@ struct EngineTests {
                 "is not valid before \(authority.now.adding(days: 2))"))
     }
 
-    @Test("A client without a certificate gets in only where none is needed", arguments: versions)
+    @Test(
+        "A client without a certificate is refused if clientAuth is need, and accepted if it is want",
+        arguments: versions)
     func anonymous(version: TLSSettings.Version) throws {
         let client = try authority.context(nil) { $0.versions = version...version }
         let needed = try EnginePair(client, authority.server())
@@ -90,7 +98,7 @@ struct EngineTests {
         #expect(wanted.server.isOpen && wanted.server.engine.peer == nil)
     }
 
-    @Test("Versions and suites are those that were named")
+    @Test("TLS uses only the configured versions and cipher suites, and an unknown suite alone is an error")
     func agreement() throws {
         let suite = try authority.server { $0.cipherSuites = ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"] }
         #expect(
@@ -103,13 +111,13 @@ struct EngineTests {
                 == "ssl.ciphersuites: OpenSSL does not know ROT13")
     }
 
-    @Test("Other protocols are named as such")
+    @Test("Plain HTTP sent to a TLS server fails with an error that says that it is not TLS")
     func plain() throws {
         let pair = try EnginePair(authority.client(), authority.server()) { $0 = Array("GET / HTTP/1.1\r\n".utf8) }
         #expect(pair.server.failure == "not TLS: is this a client without TLS?")
     }
 
-    @Test("Nothing arrives if any flight is changed on its way", arguments: versions)
+    @Test("No plaintext reaches the client if any flight of TLS records is corrupted in transit", arguments: versions)
     func meddling(version: TLSSettings.Version) throws {
         let (client, server) = (try authority.client { $0.versions = version...version }, try authority.server())
         var random = SeededRandom(seed: 7)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ConclaveServer
 
-@Suite("Options for Java, and settings that protect")
+@Suite("Java options and security settings")
 struct JavaOptionsTests {
     let folder: Folder
 
@@ -20,7 +20,7 @@ struct JavaOptionsTests {
         return (loaded.configuration, warnings)
     }
 
-    @Test("They take effect in the order of Apache's scripts")
+    @Test("Java options in SERVER_JVMFLAGS and JVMFLAGS take effect, and JVMFLAGS wins, as in Apache's scripts")
     func effect() throws {
         // Loading does not read the login file.
         let login = "/login"
@@ -34,7 +34,7 @@ struct JavaOptionsTests {
     }
 
     @Test(
-        "What does not count is named with what is open, and the file stays usable",
+        "A Java option or setting that has no effect causes one warning with the reason, and loading succeeds",
         arguments: [
             (
                 "audit.enable=false", "-Dzookeeper.audit.enable=true",
@@ -64,7 +64,7 @@ struct JavaOptionsTests {
     }
 
     @Test(
-        "An option whose protection cannot be set up stops the start, in either variable",
+        "A security option in either Java variable stops the server's start if it cannot be applied",
         arguments: [
             ("", "-Dzookeeper.sessionRequireClientSASLAuth=true", "SASL needs conclave.loginFile"),
             ("", "\"-Dzookeeper.sessionRequireClientSASLAuth=true -Xmx1g\"", "SASL needs conclave.loginFile"),
@@ -95,7 +95,7 @@ struct JavaOptionsTests {
         }
     }
 
-    @Test("Election intervals that contradict each other are left out, and the other options count")
+    @Test("Contradictory election intervals in the Java options are ignored with a warning, and other options apply")
     func intervals() throws {
         let (configuration, warnings) = try load(
             memberLines(), "-Dzookeeper.fastleader.maxNotificationInterval=1 -Dzookeeper.audit.enable=true")
@@ -103,7 +103,7 @@ struct JavaOptionsTests {
         #expect(warnings.contains { $0.contains("maxNotificationInterval has no effect") })
     }
 
-    @Test("A login file that the configuration replaces is named")
+    @Test("conclave.loginFile overrides the login file in the Java options, with a warning")
     func replacedLoginFile() throws {
         let login = try folder.write("login", #"Server { M required user_b="c"; };"#)
         let (configuration, warnings) = try load(
@@ -112,7 +112,7 @@ struct JavaOptionsTests {
         #expect(warnings.contains { $0.contains("SERVER_JVMFLAGS has no effect: conclave.loginFile takes precedence") })
     }
 
-    @Test("One that cannot be used takes no other with it")
+    @Test("An unusable Java option causes a warning, and the other options still take effect")
     func others() throws {
         let options =
             "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.admin.serverPort=0 -Dzookeeper.enforce.auth.schemes=sasl"

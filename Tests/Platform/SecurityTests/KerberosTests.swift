@@ -8,7 +8,7 @@ struct KerberosTests {
     private let rules = #"RULE:[2:$1@$0](.*@OTHER)s/@.*// RULE:[1:$1](x.*)s/(.)y/$1$1/g RULE:[1:$1@$0](z@.*) DEFAULT"#
 
     @Test(
-        "The first rule that fits makes the name, and without one there is none",
+        "The first matching Kerberos rule maps a principal to a name, and a principal without a match is refused",
         arguments: [
             ("alice@HOME", "alice"), ("job/host@HOME", "job"), ("job/host@OTHER", "job"), ("xyay@OTHER", "xxaa"),
             ("alice@OTHER", nil), ("job/host@OTHERS", nil), ("z@HOME", nil), ("a/b/c@HOME", nil), (#"a\/b@HOME"#, nil),
@@ -19,7 +19,7 @@ struct KerberosTests {
         #expect((try? names.id(of: principal, defaultRealm: "HOME")) == wanted)
     }
 
-    @Test("Host and realm stay unless they are removed, and a bad rule is an error")
+    @Test("A Kerberos name keeps its host and realm unless they are removed, and a malformed rule is an error")
     func settings() throws {
         func names(_ rules: String) throws -> KerberosNames {
             try .init(rules: rules, removesHost: false, removesRealm: false)
@@ -33,7 +33,7 @@ struct KerberosTests {
         }
     }
 
-    @Test("A server without its keytab does not start, and a worker without room says so")
+    @Test("Kerberos fails without its keytab, and a Kerberos worker at its limit reports that it is busy")
     func failures() async throws {
         let file = try LoginFile(
             #"Server { a.Krb5LoginModule required keyTab="/nowhere" principal="*"; }; S { M required; };"#)

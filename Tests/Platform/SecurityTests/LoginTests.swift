@@ -12,7 +12,7 @@ struct LoginTests {
         + #"nc=00000001,cnonce="AAECAwQFBgcICQoLDA0ODw==",digest-uri="zookeeper/zk-sasl-md5",maxbuf=65536,"#
         + #"response=f81347feade6f1011b6cf6f7a984e876,qop=auth,authzid="bob""#
 
-    @Test("MD5 gives the values of its RFC")
+    @Test("MD5 matches the test vectors of its RFC")
     func hashes() {
         #expect(MD5.hash([]).hexDigits == "d41d8cd98f00b204e9800998ecf8427e")
         #expect(MD5.hash(Array("abc".utf8)).hexDigits == "900150983cd24fb0d6963f7d28e17f72")
@@ -21,7 +21,7 @@ struct LoginTests {
                 == "57edf4a22be3c955ac49da2e2107b67a")
     }
 
-    @Test("Both sides compute what was recorded with Apache's server")
+    @Test("The DIGEST-MD5 client and server compute the confirmation that was recorded from Apache's server")
     func recorded() throws {
         let confirmation = Array("rspauth=1bfc4c6378b2abc92a9d23cd2795f1f2".utf8)
         #expect(try server.verify(Array(response.utf8), among: [bob]) == ("bob", confirmation))
@@ -29,7 +29,9 @@ struct LoginTests {
         #expect(ours.confirmation == confirmation)
     }
 
-    @Test("Any name logs in, with its own password only", arguments: ["bøb", "漢", #"a"b\c,d"#])
+    @Test(
+        "A user with non-ASCII or special characters in the name can log in, but only with the right password",
+        arguments: ["bøb", "漢", #"a"b\c,d"#])
     func names(user: String) throws {
         func attempt(_ password: String, among logins: [Login]) throws -> String {
             let answer = try DigestMD5(.clients, nonce: "n").respond(
@@ -42,7 +44,7 @@ struct LoginTests {
         #expect(throws: SecurityError.self) { try attempt("", among: [bob]) }
     }
 
-    @Test("A response counts for its own challenge and its own user, and up to the limit of a token")
+    @Test("A DIGEST-MD5 response is refused for another nonce, user or qop, or if it is malformed or too long")
     func refusals() throws {
         func verdict(_ text: String) -> String { complaint { try server.verify(Array(text.utf8), among: [bob]) } }
         #expect(throws: SecurityError.self) {
@@ -65,7 +67,7 @@ struct LoginTests {
         QuorumLearner { a.DigestLoginModule optional username="bob" password="secret"; };
         """#
 
-    @Test("A login file has comments, quotes and variables, and the last of a key counts")
+    @Test("A JAAS login file supports comments, quotes and variables, and the last value of a repeated key wins")
     func loginFile() throws {
         let read = try LoginFile(file, environment: ["WORD": "z"])
         #expect(read.users(of: "Server") == [Login(user: "a@b", password: #"x"y\z"#), bob])
@@ -73,7 +75,7 @@ struct LoginTests {
     }
 
     @Test(
-        "A value means what it means to Java",
+        "Escapes and variables in a quoted login file value are interpreted as Java interprets them",
         arguments: [
             (#"a\tb\n\r\a\b\f\v"#, "a\tb\n\r\u{7}\u{8}\u{C}\u{B}"), (#"p\101ss\0\377\477\8\u0041"#, "pAss\0ÿ'78u0041"),
             ("a\\\nb", "a\nb"), ("\u{301}", "\u{301}"), ("${/}${{WORD}}${WORD}${open", "/${{WORD}}z${open"),
@@ -83,14 +85,14 @@ struct LoginTests {
         #expect(file.users(of: "S") == [Login(user: "a", password: meant)])
     }
 
-    @Test("The variables of a section that is not used need not exist, and a keytab may be a URL")
+    @Test("A login file's unused section may name undefined variables, and a keytab may be a file URL")
     func unusedSection() throws {
         let text = #"Client { M required k="${none}"; }; S { a.Krb5LoginModule required keyTab="file:///k"; };"#
         #expect(try LoginFile(text, using: ["S"]).kerberos(of: "S")?.keytab == "/k")
         #expect(complaint { try LoginFile(text, using: ["Client"]) }.contains("names a variable"))
     }
 
-    @Test("In a list of users a later line replaces, a plus adds, and blanks that count are warned of")
+    @Test("In a users file, a later line replaces a password, a plus adds one, and a leading blank causes a warning")
     func userList() throws {
         let list = try UserList("# users\r\nbob:old\r\n \t\r\n  bob:secret\n+bob:new\n  # c\neve: x", after: [bob])
         #expect(list.logins.passwords(of: "bob".utf8) == ["secret", "new"])
@@ -101,7 +103,7 @@ struct LoginTests {
     }
 
     @Test(
-        "A mistake in a login file is named with its line and without the password",
+        "A syntax error in a login file is reported with its cause and without the password",
         arguments: [
             ("S { M required\n k=hush\n};", "line 2: the ; after the last option"),
             ("S { M required k=hush;\n}", "line 2: the ; after the } of S"), ("# hush", "line 1: comments begin with"),

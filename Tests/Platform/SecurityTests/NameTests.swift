@@ -6,7 +6,7 @@ import Testing
 
 @testable import ConclaveIdentity
 
-@Suite("Names and certificates", .aside)
+@Suite("Distinguished names and certificate parsing", .aside)
 struct NameTests {
     private func attribute(_ type: [UInt8], _ text: String, tag: UInt8 = 0x0C) -> [UInt8] {
         DER.make(0x30, DER.make(6, type.count == 1 ? [0x55, 4] + type : type), DER.make(tag, Array(text.utf8)))
@@ -16,7 +16,7 @@ struct NameTests {
         try DistinguishedName.text(of: DER(DER.make(0x30, relatives.flatMap { DER.make(0x31, $0) })[...]))
     }
 
-    @Test("Subjects are written as Java writes them, and that is their canonical form")
+    @Test("Certificate subjects are formatted as Java formats them, and that format is already canonical")
     func subjects() throws {
         let mail: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 1, 9, 1]
         let user: [UInt8] = [9, 0x92, 0x26, 0x89, 0x93, 0xF2, 0x2C, 0x64, 1, 1]
@@ -38,7 +38,7 @@ struct NameTests {
         for (found, wanted) in rows { #expect(found == wanted && DistinguishedName.canonical(wanted) == wanted) }
     }
 
-    @Test("Names that people type are brought into that form, or refused")
+    @Test("A typed distinguished name is converted to its canonical form, or refused if it is malformed")
     func typed() {
         #expect(DistinguishedName.canonical(#" cn = alice ; o="Ops, North" "#) == #"CN=alice,O=Ops\, North"#)
         #expect(DistinguishedName.canonical(#"2.5.4.7=M\C3\BCnchen"#) == "L=München")
@@ -48,7 +48,7 @@ struct NameTests {
         }
     }
 
-    @Test("A canonical name stays as it is, whatever it was made of")
+    @Test("Canonicalising a fuzzed distinguished name a second time does not change it")
     func fuzzedNames() {
         for bytes in mutations(of: Array(#"cn=a\, b+UID=\20c ,O="x;y",2.5.4.5=#13023432"#.utf8), count: 2_000) {
             guard let name = DistinguishedName.canonical(String(decoding: bytes, as: UTF8.self)) else { continue }
@@ -56,7 +56,7 @@ struct NameTests {
         }
     }
 
-    @Test("A certificate tells its subject, its hosts and its time; a damaged one is an error at worst")
+    @Test("A certificate is parsed into its subject, hosts and validity, and a corrupted copy never traps")
     func certificate() throws {
         let der = try #require(PEM(StoreFile.read(stored("leaf.pem")))).blocks("CERTIFICATE")[1]
         let certificate = try Certificate(der: der)
@@ -66,7 +66,7 @@ struct NameTests {
         #expect(mutations(of: der, count: 2_000).count { (try? Certificate(der: $0).end.description) == nil } > 400)
     }
 
-    @Test("No changed JKS file opens with its password")
+    @Test("A JKS key store with any corruption fails to open, even with the right password")
     func fuzzedStores() throws {
         let bytes = try StoreFile.read(stored("leaf.jks"))
         #expect(try JavaKeyStore(bytes, password: "secret").entries.map(\.chain.count) == [2])
@@ -75,7 +75,7 @@ struct NameTests {
         }
     }
 
-    @Test("A block of PEM that is cut off is an error")
+    @Test("A truncated PEM block is an error that names the block")
     func pem() throws {
         let text = Array(PEM.text("CERTIFICATE", Array(0..<100)).utf8)
         #expect(try PEM(text)?.blocks("CERTIFICATE") == [Array(0..<100)])
@@ -84,7 +84,7 @@ struct NameTests {
                 == "its CERTIFICATE number 2 is damaged")
     }
 
-    @Test("An identity is the subject or the alternative name that is asked for, and an ACL can name it")
+    @Test("A certificate's identity is its subject or the selected alternative name, in the form that ACLs use")
     func identities() throws {
         let certificate = try Certificate(der: StoreFile.read(seeds("der") + "/certificate"))
         #expect(certificate.identity(from: nil) == certificate.subject)
@@ -95,7 +95,7 @@ struct NameTests {
     }
 
     @Test(
-        "The entry of an ACL takes the ids that certificates have",
+        "ACL text accepts x509 ids that contain colons and commas",
         arguments: ["CN=system:node:w1,O=system:nodes", #"CN=a:r\,b,O=c"#, "URI:spiffe://a/b", "CN=a"])
     func entries(id: String) throws {
         let list = try ACLText.parse("x509:\(id):cdrwa,world:anyone:r,x509:\(id):r")

@@ -3,9 +3,11 @@ import Foundation
 import TestLanes
 import Testing
 
-@Suite("Properties of the parsers of outside material", .aside)
+@Suite("Properties of the parsers of untrusted input", .aside)
 struct ParserPropertyTests {
-    @Test("They hold for the seeds of the fuzzer, and for changes of them", arguments: FuzzedParser.allCases)
+    @Test(
+        "Each parser's invariants hold for the fuzzer's seed files and for mutations of them",
+        arguments: FuzzedParser.allCases)
     func mutated(_ parser: FuzzedParser) throws {
         let folder = seeds(parser.rawValue)
         let names = try FileManager.default.contentsOfDirectory(atPath: folder)

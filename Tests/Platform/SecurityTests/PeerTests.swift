@@ -10,7 +10,7 @@ import Testing
 
 @testable import ConclaveServer
 
-@Suite("Servers that prove who they are")
+@Suite("Authentication between servers")
 struct PeerTests {
     static let ports: [PeerPort] = [.election, .quorum]
     private let known = Login(user: "zk", password: "secret")
@@ -51,7 +51,9 @@ struct PeerTests {
         return (verdict, progress)
     }
 
-    @Test("After a login the machine gets exactly what the other one has sent", arguments: ports)
+    @Test(
+        "A peer's opening bytes pass unchanged after a SASL login, and a wrong password fails on both sides",
+        arguments: ports)
     func login(port: PeerPort) {
         #expect(talk(port, "secret") == (.passed(seven, opening(port)), .done([])))
         #expect(
@@ -62,7 +64,7 @@ struct PeerTests {
         #expect(talk(port, "wrong", isRequired: false).1 == .failed("it does not prove that it knows our password"))
     }
 
-    @Test("Without a login nothing passes, unless it is optional", .aside, arguments: ports)
+    @Test("A peer without a valid login never passes the gate, unless the login is optional", .aside, arguments: ports)
     func noLogin(port: PeerPort) {
         var (optional, reply) = (gate(port, isRequired: false), [UInt8]())
         #expect(
@@ -77,7 +79,7 @@ struct PeerTests {
         }
     }
 
-    @Test("A certificate counts for the id whose host it names, and the unlisted are refused")
+    @Test("A peer's certificate must name the host of its server id, and unlisted ids are refused on request")
     func admission() throws {
         let lines = ["initLimit=1", "syncLimit=1", "server.1=a:1:2", "server.7=b:1:2"]
         let members = try #require(Folder().configuration(lines).ensemble).configuration.members
@@ -92,7 +94,8 @@ struct PeerTests {
     }
 
     @Test(
-        "An ensemble with TLS and SASL replicates, without the server whose certificate is another host's", .openSSL,
+        "An ensemble with TLS and SASL replicates, and excludes a server whose certificate is for another host",
+        .openSSL,
         .live)
     func ensemble() async throws {
         let (authority, heard) = (try Authority(), Heard<ServerEvent>())

@@ -9,7 +9,7 @@ struct PlainPortTests {
     private let others = "server.2=h2:1:2\nserver.3=h3:1:2\n"
 
     @Test(
-        "After a change of its line and a restart, a server with TLS has the plain port that it had or none, and has said so",
+        "A reconfiguration and restart never open or move a TLS server's plain port, and cause a warning",
         arguments: [
             ("", "", ";2281", nil), ("", "", ";2181", nil), ("", "", ";;h1:2281", nil),
             ("", ";2181", "", nil),
@@ -36,7 +36,7 @@ struct PlainPortTests {
         }
     }
 
-    @Test("A line without a client port is taken only where there is a secure one, and one with two semicolons never")
+    @Test("A reconfiguration may omit the client port only with a secure port, and never accepts two semicolons")
     func lines() throws {
         let old = try EnsembleConfiguration(text: others)
         func isTaken(_ ending: String, isSecure: Bool) -> Bool {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ConclaveTLS
 
-@Suite("Revocation lists, flaws and reloads", .openSSL, .aside)
+@Suite("Revocation lists and certificate reloads", .openSSL, .aside)
 struct RevocationTests {
     let root: Authority
     var now: CalendarTime { root.now }
@@ -24,7 +24,7 @@ struct RevocationTests {
         return try RevocationList(der: #require(PEM(Array(text.utf8))).blocks(RevocationList.label)[0])
     }
 
-    @Test("Each certificate below the anchor needs a list, and what any list names is refused")
+    @Test("Each certificate below the trust anchor needs a current CRL, and is refused if any CRL names it")
     func paths() throws {
         let issuing = try key("issuing", .authority, by: root.key)
         let (leaf, namesake) = (try key("leaf", .client, by: issuing), try key("issuing", .authority, by: root.key))
@@ -41,7 +41,7 @@ struct RevocationTests {
         #expect(try reason([list(issuing)], anchor: 1, days: 51) == .listExpired(issuing.certificate.end))
     }
 
-    @Test("A list is current only from its start, and only if its CA may sign lists")
+    @Test("A CRL is valid only from its start time, and only if its CA may sign CRLs")
     func currentLists() throws {
         let (leaf, empty) = (try key("leaf", .client, by: root.key), try list(root.key))
         func reason(_ authority: Certificate, at time: CalendarTime) -> CertificateRefusal.Reason? {
@@ -56,7 +56,7 @@ struct RevocationTests {
         #expect(reason(restricted, at: now) == .listNotAllowed)
     }
 
-    @Test("A list that is not valid yet lets nobody in, and a reload keeps the current list beside it")
+    @Test("A CRL that is not yet valid refuses clients after a restart, but a reload keeps the current CRL")
     func earlyList() throws {
         let source = try peer { $0.hostsExpectedByPeers = nil }
         let alice = try root.issue("alice")
@@ -68,7 +68,7 @@ struct RevocationTests {
         #expect(try EnginePair(root.context(alice), restarted, host: "zk1").server.failure.contains("not valid before"))
     }
 
-    @Test("A list that is made names what earlier ones did")
+    @Test("A new CRL keeps the entries and revocation times of the earlier CRLs")
     func accumulates() throws {
         let (one, two) = (try key("one", .client, by: root.key), try key("two", .client, by: root.key))
         let text = try root.key.revocationList(
@@ -87,7 +87,7 @@ struct RevocationTests {
     }
 
     @Test(
-        "A certificate that cannot do the job does not replace one that can, and holds no list back",
+        "A reload keeps a working certificate in place of an unusable one, and still applies a new CRL",
         arguments: ["expired on", "not valid before", "expect zk1", "not for use as a server", "not signed by a CA"])
     func worseKey(text: String) throws {
         let source = try peer()
@@ -108,7 +108,7 @@ struct RevocationTests {
         #expect(source.refresh(at: now.adding(days: 3)) != .none || text != "not valid before")
     }
 
-    @Test("A trust store without the own CA waits for the certificate that goes with it")
+    @Test("A trust store without the server's own CA is reloaded only once a matching certificate is installed")
     func newAuthority() throws {
         let (source, other) = (try peer { $0.checksRevocation = false }, try Authority("other"))
         try root.folder.write("ca.pem", other.key.certificatePEM)
@@ -117,7 +117,7 @@ struct RevocationTests {
         #expect(source.refresh() == .reloaded && source.context.trust.certificates == [other.key.certificate])
     }
 
-    @Test("A list counts only with the signature of its CA, and one that is lost or forged replaces none")
+    @Test("A CRL needs its CA's signature, and a reload keeps the current CRL if the new one is missing or forged")
     func signatures() throws {
         let source = try peer { $0.hostsExpectedByPeers = nil }
         let (alice, forger) = (try root.issue("alice"), try Authority())
@@ -138,7 +138,7 @@ struct RevocationTests {
         #expect(try EnginePair(root.context(alice), source.context, host: "zk1").failures == "")
     }
 
-    @Test("An expired list of a stranger holds no revocation back, and an expired certificate not its renewal")
+    @Test("A reload succeeds despite an unrelated CA's expired CRL, and can replace an expired certificate")
     func noWorse() throws {
         let (source, stranger) = (try peer(), try key("stranger", .authority, by: nil, days: -2))
         try root.revoke(root.issue("thief"))
@@ -154,7 +154,7 @@ struct RevocationTests {
         #expect(expired.refresh().isReloaded)
     }
 
-    @Test("A renewal without its issuing CA is not taken, and one for other hosts is warned of")
+    @Test("A renewed certificate is refused without its issuing CA, and causes a warning if it drops a host name")
     func losses() throws {
         let issuing = try key("issuing", .authority, by: root.key)
         func renew(_ host: String, chain: String) throws -> String {
@@ -168,7 +168,7 @@ struct RevocationTests {
         #expect(source.refresh().remarks.map { $0.hasSuffix("is no longer for zk1") } == [true])
     }
 
-    @Test("A list that revokes the own certificate counts, and says so")
+    @Test("A CRL that revokes the server's own certificate is loaded, with a warning")
     func ownRevoked() throws {
         let source = try peer()
         try root.revoke(root.folder.path + "/own.pem")
@@ -176,7 +176,7 @@ struct RevocationTests {
         #expect(change.isReloaded && change.remarks.map { $0.contains("revoked") } == [true])
     }
 
-    @Test("Suites that do not fit the key, and a list that has ended, are flaws")
+    @Test("Cipher suites that do not fit the key, and an expired CRL, are reported as TLS problems")
     func flaws() throws {
         let context = try peer { $0.cipherSuites = ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"] }.context
         #expect(TLSProblem.all(in: context, at: now).map(\.kind) == [.noHandshake])

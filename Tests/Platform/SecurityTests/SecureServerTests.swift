@@ -32,7 +32,7 @@ struct SecureServerTests {
         return (client, failures)
     }
 
-    @Test("A certificate is an identity: nodes are its own, unless they name others or the super user comes")
+    @Test("A node created with a client certificate is open only to that identity, its ACL and the super user")
     func identities() async throws {
         let lines = ["secureClientPort=0", "X509AuthenticationProvider.superUser=cn = root"]
         try await folder.serve(lines + authority.lines()) { server, _ in
@@ -49,7 +49,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("Many tasks send and read more than the sockets hold")
+    @Test("Concurrent large reads and writes over TLS complete although they exceed the socket buffers")
     func load() async throws {
         try await folder.serve(["secureClientPort=0"] + authority.lines()) { server, _ in
             let client = try await ZooKeeperClient.connect(
@@ -68,7 +68,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("The question whether a server has a quorum goes through TLS")
+    @Test("The probe for whether a server has a quorum works over TLS")
     func probe() async throws {
         try await folder.serve(["secureClientPort=0", "4lw.commands.whitelist=isro"] + authority.lines()) { server, _ in
             let (loop, source, answers) = (try ClientLoop.shared(), try authority.tls("alice").load(), Mailbox<Bool>())
@@ -85,7 +85,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("One port takes both, and enforcement turns away who has no certificate")
+    @Test("With port unification and enforced x509, only a client with a certificate is served")
     func enforcement() async throws {
         let lines = [
             "clientPort=0", "client.portUnification=true", "ssl.clientAuth=want", "enforce.auth.enabled=true",
@@ -106,7 +106,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("At the wrong port, and without a certificate, the side that can mend it is told")
+    @Test("A client on the wrong kind of port or without a certificate gets an error that names the mistake")
     func mistakes() async throws {
         try await folder.serve(["clientPort=0", "secureClientPort=0"] + authority.lines()) { server, heard in
             let secure = try #require(server.secureAddress)
@@ -124,7 +124,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("New files count on both sides without a restart, and who is connected stays")
+    @Test("Client and server reload renewed certificates without a restart, and existing connections stay open")
     func renewal() async throws {
         try await folder.serve(["secureClientPort=0", "conclave.certReloadIntervalMs=20"] + authority.lines()) {
             server, heard in
@@ -144,7 +144,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("A client's certificate must be for its address where that is asked for")
+    @Test("With clientHostnameVerification, a client's certificate must name the client's address")
     func clientHosts() async throws {
         try await folder.serve(["secureClientPort=0", "ssl.clientHostnameVerification=true"] + authority.lines()) {
             server, heard in
@@ -158,7 +158,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("The super user's certificate takes a backup over HTTPS, and no other does")
+    @Test("A backup over HTTPS succeeds with the super user's certificate, and fails with another certificate")
     func backup() async throws {
         let keys = folder.path + "/keys"
         func run(_ words: String...) async -> String {
@@ -189,7 +189,7 @@ struct SecureServerTests {
         }
     }
 
-    @Test("The tool makes certificates with which it connects, finds open nodes and closes them")
+    @Test("The tool creates certificates, connects with them, finds nodes with open ACLs and restricts them")
     func tool() async throws {
         let keys = folder.path + "/keys"
         var environment = ["CONCLAVE_TLS_CA": keys + "/ca.pem", "CONCLAVE_TLS_CERT": keys + "/client-admin.pem"]

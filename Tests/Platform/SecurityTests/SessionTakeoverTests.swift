@@ -62,7 +62,7 @@ struct SessionTakeoverTests {
         return client
     }
 
-    @Test("A client that will not log in gets no connect response")
+    @Test("A client that resumes a session and announces that it has no login gets no connect response")
     func noResponseWithoutLogin() async throws {
         try await withServers { servers, _ in
             let ports = servers.map(\.port)
@@ -83,7 +83,7 @@ struct SessionTakeoverTests {
         }
     }
 
-    @Test("A client without a login displaces no owner on any server")
+    @Test("A client that resumes a session without logging in does not disconnect its owner, on any server")
     func ownerStays() async throws {
         try await withServers { servers, _ in
             let ports = servers.map(\.port)

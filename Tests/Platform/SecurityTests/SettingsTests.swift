@@ -7,14 +7,14 @@ import Testing
 
 @testable import ConclaveServer
 
-@Suite("Settings of security, logins and the audit log", .live)
+@Suite("Security settings, logins and the audit log", .live)
 struct SettingsTests {
     let folder: Folder
 
     init() throws { folder = try Folder() }
 
     @Test(
-        "A value that would weaken TLS in silence keeps the server from starting",
+        "An invalid or unsupported security setting is refused with its file, line and key",
         arguments: [
             "ssl.clientAuth=required", "ssl.hostnameVerification=yes", "ssl.crl=on", "ssl.ocsp=true",
             "ssl.protocol=TLSv1.1",
@@ -31,7 +31,7 @@ struct SettingsTests {
             complaint { try folder.configuration(base + [line]) }.contains("zoo.cfg:7: " + line.prefix { $0 != "=" }))
     }
 
-    @Test("No message and no description has a password")
+    @Test("Dumps of the server configuration, its warnings and the client's TLS options contain no password")
     func secrets() throws {
         let keys = [
             "ssl.keyStore.password", "ssl.quorum.trustStore.password", "SASLAuthenticationProvider.superPassword",
@@ -44,7 +44,7 @@ struct SettingsTests {
         #expect(printed.contains("given again") && !printed.contains("hush"))
     }
 
-    @Test("The start names the ports that are open to other machines, and secrets that others can read")
+    @Test("A server warns of exposed ports and readable secrets, and refuses sensitive commands from remote hosts")
     func exposure() throws {
         let open = try ServerSecurity(folder.configuration(["clientPort=1"]))
         #expect(open.exposure(plain: [.loopback(port: 1)], secure: [], peers: [.loopback(port: 2)]) == [])
@@ -64,7 +64,7 @@ struct SettingsTests {
         #expect(answered == [false, false, true, true] && ServerDriver.refusal(of: "dump", from: far, .init()) == nil)
     }
 
-    @Test("A client logs in by SASL, again after a cut, and the audit log has its changes")
+    @Test("A client logs in with SASL, again after a lost connection, and the audit log records logins and changes")
     func login() async throws {
         let file = try folder.write("jaas", "Server { M required user_bob=secret; };")
         let lines = [
@@ -93,7 +93,7 @@ struct SettingsTests {
         #expect(log[1].contains("user=bob,127.0.0.1\tip=127.0.0.1\toperation=create\tznode=/a\t"))
     }
 
-    @Test("The audit log keeps ten files, and counts lines for which it has no room")
+    @Test("The audit log rotates through ten private files, and counts the lines that overflow its backlog")
     func auditLimits() async throws {
         var file = try AuditFile(folder.path + "/log", limitBytes: 2)
         for number in 10...21 { try file.append(Array("\(number)".utf8)) }

@@ -17,7 +17,7 @@ struct StoreTests {
     }
 
     @Test(
-        "Every format opens with its password and no other, and brings its chain", .openSSL,
+        "PEM, PKCS12 and JKS key stores open only with the right password, and complete a TLS handshake", .openSSL,
         arguments: [
             ("leaf.pem", "trust.pem"), ("leaf-old.pem", "trust.pem"), ("leaf.p12", "trust.p12"),
             ("leaf.jks", "trust.jks"),
@@ -32,7 +32,7 @@ struct StoreTests {
         #expect(complaint { try context(StoreFile(path)) } == "\(path) needs a password")
     }
 
-    @Test("A file that cannot be used is named with the reason", .openSSL)
+    @Test("An unusable key store or trust store causes an error that gives the reason", .openSSL)
     func unusable() throws {
         let authority = try Authority()
         let (key, other) = (try authority.issue("a"), try authority.issue("b"))
@@ -51,7 +51,9 @@ struct StoreTests {
         #expect(complaint { try authority.context(key) { $0.checksRevocation = true } }.contains("no revocation list"))
     }
 
-    @Test("PEM may be indented, and joined without newlines", .openSSL, arguments: ["leaf.pem", "leaf-old.pem"])
+    @Test(
+        "A PEM key store loads even if it is indented or its blocks are joined without newlines",
+        .openSSL, arguments: ["leaf.pem", "leaf-old.pem"])
     func untidy(name: String) throws {
         let text = String(decoding: try StoreFile.read(stored(name)), as: UTF8.self)
         let folder = try Folder()
@@ -64,14 +66,14 @@ struct StoreTests {
     }
 
     @Test(
-        "As a trust store, a file with a key trusts its certificate and not its chain", .openSSL,
+        "A key store that is used as a trust store trusts its own certificate but not the rest of its chain", .openSSL,
         arguments: ["p12", "jks"])
     func ownChain(format: String) throws {
         let store = try KeyStore(StoreFile(stored("leaf." + format), password: "secret"), OpenSSL.shared.get())
         #expect(try store.trusted.map { try Certificate(der: $0).subject } == ["CN=leaf"])
     }
 
-    @Test("A chain has the issuers of its certificate and no other entry of the store", .openSSL)
+    @Test("A certificate's chain contains its issuers and no unrelated certificate from the store", .openSSL)
     func chain() throws {
         let (authority, other) = (try Authority(), try Authority())
         let leaf = try CertifiedKey(file: authority.issue("a")).certificate
@@ -79,7 +81,7 @@ struct StoreTests {
             leaf.chain(among: [other.key.certificate, authority.key.certificate]) == [leaf, authority.key.certificate])
     }
 
-    @Test("Of a list of Java's the suites count that OpenSSL has", .openSSL)
+    @Test("A cipher suite that OpenSSL lacks is skipped and reported", .openSSL)
     func javasSuites() throws {
         let authority = try Authority()
         let suites = [
@@ -90,7 +92,7 @@ struct StoreTests {
         #expect(TLSProblem.all(in: server, at: authority.now).map { $0.description.contains("RC4_128_MD5;") } == [true])
     }
 
-    @Test("A file is read up to its limit")
+    @Test("A private file is read if it is exactly at the size limit, and refused if it is larger")
     func limit() throws {
         let folder = try Folder()
         let path = try folder.write("four", "1234")
@@ -98,7 +100,7 @@ struct StoreTests {
         #expect(complaint { try PrivateFile.read(path, limitBytes: 3) }.contains("more than 3 bytes"))
     }
 
-    @Test("A revoked certificate is refused where lists are checked", .openSSL)
+    @Test("A revoked certificate is refused only if revocation checking is on", .openSSL)
     func revocation() throws {
         let (good, revoked) = (
             StoreFile(stored("leaf.pem"), password: "secret"), try context(StoreFile(stored("revoked.pem")))
@@ -108,7 +110,9 @@ struct StoreTests {
         #expect(try EnginePair(revoked, context(good, revokes: true)).server.failure.hasSuffix("certificate revoked"))
     }
 
-    @Test("Changed files are read once, broken ones leave the old context, and an end is told once a day", .openSSL)
+    @Test(
+        "Changed TLS files reload once, broken files keep the old context, and expiry is warned of once a day",
+        .openSSL)
     func reload() throws {
         let authority = try Authority()
         let (source, now) = (try TLSSource(authority.client().settings), authority.now)
@@ -123,7 +127,7 @@ struct StoreTests {
         #expect(levels == [[], [.warning], [], [.warning], [.error], [.error, .warning]])
     }
 
-    @Test("Without the library the files and the package are named")
+    @Test("If OpenSSL cannot be loaded, the error names the paths tried and the package to install")
     func missingLibrary() {
         let text = complaint { try OpenSSL.load(["/nowhere/libssl.so"]).get() }
         #expect(text.contains("/nowhere/libssl.so") && text.contains("or set CONCLAVE_LIBSSL"))

@@ -16,7 +16,7 @@ final class TransportTests: Sendable {
     init() throws { (authority, loop) = (try Authority(), try EventLoop(name: "test")) }
     deinit { loop.shutdown() }
 
-    @Test("Whichever way bytes are written, only records leave the socket, in order and with an end")
+    @Test("Every way of writing to a TLS connection sends only encrypted records, in order and with a close alert")
     func nothingPlain() async throws {
         let received = Heard<[UInt8]>()
         let recorder = ConnectionRecorder(onReceive: { received.put($1) })
@@ -53,7 +53,7 @@ final class TransportTests: Sendable {
         #expect(position == wire.count && isWhole && isHidden && hasEnded)
     }
 
-    @Test("Plaintext counts towards the limit of a peer that does not read")
+    @Test("A TLS connection whose peer does not read is closed at the output limit")
     func limit() async throws {
         let recorder = ConnectionRecorder()
         let (near, far) = try Socket.pair()
@@ -98,7 +98,7 @@ final class TransportTests: Sendable {
         return heard.values.sorted()
     }
 
-    @Test("Silence ends at the deadline, before the handshake and within it")
+    @Test("A peer that is silent before or during the TLS handshake is dropped at the timeout")
     func silence() async throws {
         var options = TLSAcceptor.Options()
         options.timeoutMilliseconds = 20
@@ -107,7 +107,9 @@ final class TransportTests: Sendable {
                 == Array(repeating: "no TLS handshake within 20 ms", count: 2))
     }
 
-    @Test("The silent take no place, and who stalls loses it only when it is needed", arguments: [1, 2])
+    @Test(
+        "Silent peers use no TLS handshake slot, and a stalled peer loses its slot only when another needs it",
+        arguments: [1, 2])
     func places(stalling: Int) async throws {
         var options = TLSAcceptor.Options()
         (options.places, options.graceMilliseconds, options.timeoutMilliseconds) = (2, 20, 1_000_000)
@@ -116,7 +118,7 @@ final class TransportTests: Sendable {
         #expect(try await outcomes(wanted.count, of: openings, options, besideAClient: true) == Array(wanted))
     }
 
-    @Test("A peer without TLS is refused, or handed on unread where a port takes both")
+    @Test("A peer without TLS is refused, or passed on with its bytes unread if the port also allows plaintext")
     func plain() async throws {
         #expect(try await outcomes(1, of: [[0, 1]], .init()) == ["not TLS: is this a client without TLS?"])
         #expect(try await outcomes(1, of: [[0, 1]], .init(), allowsPlain: true) == ["byte(0)"])

@@ -29,7 +29,7 @@ import Testing
         self.pages = pages
     }
 
-    @Test("Every relative link leads to a file, and to a heading if it names one")
+    @Test("Every relative link in the Markdown files leads to an existing file and heading")
     func links() {
         #expect(pages.count > 50)
         for (name, text) in pages {
@@ -67,7 +67,7 @@ import Testing
             })
     }
 
-    @Test("Comments cite only documents of the repository")
+    @Test("Every Markdown file that a source comment cites exists in the repository")
     func citedDocuments() throws {
         let names = Set(pages.keys.compactMap { $0.split(separator: "/").last.map(String.init) })
         for file in try SourceTree.project.get().files {
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test("The version of this release is the newest one in the list of changes")
+    @Test("The release version in the source is the newest version in the changelog")
     func version() throws {
         let release = try #require(
             SourceTree.project.get().files.first { $0.path == "Sources/Base/ConclaveCore/Release.swift" })

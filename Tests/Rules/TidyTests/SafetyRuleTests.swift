@@ -4,7 +4,7 @@ import Testing
 @testable import type_sizes
 
 @Suite("The rule on unsafe code", .aside) struct SafetyRuleTests {
-    @Test("Whatever can trap or silences the compiler has a marked proof")
+    @Test("All product code that can trap or bypasses compiler checks has a SAFETY comment")
     func project() throws {
         for file in try SourceTree.project.get().files where !file.path.hasPrefix("Tests/") {
             for line in SafetyRule(file).unprovenLines {
@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test(
-        "Each kind of risky code fails without the mark, and passes with it",
+        "The safety rule flags each kind of risky code unless a SAFETY comment with a reason precedes it",
         arguments: [
             "try! f()", "a as! B", "fatalError()", "class C: @unchecked Sendable {}", "nonisolated(unsafe) var a = 0",
             "unsafe f()", #"f("http://\(unsafe g())")"#,
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(
-        "A proof covers the statement below it, and no other",
+        "A SAFETY comment covers only the statement directly below it",
         arguments: [
             ("// And more.\n@inline(__always)\nfunc f() { unsafe g() }", []),
             ("let a = f(\n    g { 1 },\n    h(\n        unsafe b))", []),
@@ -39,7 +39,7 @@ import Testing
         ] as [(String, [Int])])
     func reach(code: String, lines: [Int]) { #expect(unproven("// SAFETY: Why.\n" + code) == lines) }
 
-    @Test("Comments, strings and negations need no proof")
+    @Test("The safety rule ignores risky words in comments and strings, and a negation after try")
     func harmless() { #expect(unproven("try !f(\"unsafe\")  // as!").isEmpty) }
 
     private func unproven(_ text: String) -> [Int] { SafetyRule(.init(path: "", text: text)).unprovenLines }

@@ -13,21 +13,21 @@ import Testing
         "ConclaveTree.DataTree": .init(lines: 1_100, "Reads, apply and snapshots work on the same node storage."),
     ]
 
-    @Test("Types stay small")
+    @Test("No type in the project exceeds its limits on stored properties and lines")
     func project() throws {
         let sizes = try TypeSize.all(in: SourceTree.project.get().files)
         #expect(sizes.count > 500)
         for violation in SizeRule.violations(in: sizes, exceptions: Self.exceptions) { Issue.record("\(violation)") }
     }
 
-    @Test("A type may reach the limits, and not pass them")
+    @Test("The size rule accepts a type at its limits, and reports a type with one more property or line")
     func limits() {
         #expect(violations(25, 900).isEmpty)
         #expect(violations(26, 900) == ["T has 26 stored properties, more than 25: split the type"])
         #expect(violations(25, 901) == ["T has 901 lines, more than 900: split the type"])
     }
 
-    @Test("An exception raises only the limit that it names, up to its ceiling")
+    @Test("An exception to the size rule raises only the limit that it names, up to its ceiling")
     func ceilings() {
         let exception = SizeRule.Exception(properties: 30, "Settings.")
         #expect(violations(30, 900, exception).isEmpty)
@@ -35,7 +35,7 @@ import Testing
         #expect(violations(30, 901, exception) == ["T has 901 lines, more than 900: split the type"])
     }
 
-    @Test("An exception fails if it is not needed, too generous, for no type or without a reason")
+    @Test("The size rule reports an exception that is unneeded, too generous, for a missing type or without a reason")
     func needless() {
         #expect(violations(1, 900, .init(lines: 901, "Why.")) == ["T has only 900 lines: remove its ceiling"])
         #expect(violations(1, 1_000, .init(lines: 1_100, "Why.")).isEmpty)

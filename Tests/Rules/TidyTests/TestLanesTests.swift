@@ -2,9 +2,9 @@ import Foundation
 import TestLanes
 import Testing
 
-@Suite("Lanes of tests")
+@Suite("Time limits and waits of the test support")
 struct TestLanesTests {
-    @Test("A test that goes on for too long is said to, and cancelled")
+    @Test("A test that exceeds its time limit records an issue and is cancelled")
     func tooLong() async throws {
         let test = try #require(Test.current)
         let testCase = try #require(Test.Case.current)
@@ -17,7 +17,7 @@ struct TestLanesTests {
         }
     }
 
-    @Test("A test that ignores cancellation ends the process, and is named", .live)
+    @Test("The watchdog exits the process and names the test if a test ignores cancellation", .live)
     func watchdog() async {
         let result = await #expect(processExitsWith: .exitCode(1), observing: [\.standardErrorContent]) {
             await withWatchdog(for: "a stuck test", limit: .milliseconds(1)) { Thread.blockForAMinute() }
@@ -26,12 +26,12 @@ struct TestLanesTests {
         #expect(errors.contains("a stuck test"))
     }
 
-    @Test("A condition that stays false fails the test at the limit", .live)
+    @Test("Waiting with until fails the test if the condition is still false at the poll limit", .live)
     func pollLimit() async {
         await withKnownIssue { try await until(pollLimit: 2) { false } }
     }
 
-    @Test("Cancellation ends every kind of wait", .live)
+    @Test("Cancellation ends a wait in until, Mailbox.next and awaitCallback", .live)
     func cancellation() async {
         let waits: [Task<Void, any Error>] = [
             Task { try await until { false } }, Task { try await Mailbox<Void>().next() },

@@ -10,7 +10,7 @@ import Testing
 
     init() throws { tree = try SourceTree.project.get() }
 
-    @Test("The sources were found")
+    @Test("The source scan finds the project's files, including those of every pure module")
     func sourcesWereFound() {
         #expect(tree.files.count > 50)
         for module in SourceTree.pureModules {
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test("The pure ring imports nothing but itself")
+    @Test("The pure modules import only other pure modules")
     func pureRingImports() throws {
         let allowed = Set(SourceTree.pureModules)
         let importLine = try Regex(#"^\s*(?:@\w+(?:\([^)]*\))?\s+)*(?:\w+\s+)?import\s+(?:\w+\s+)?(\w+)"#)
@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test("The pure ring reads no clock, starts no task and draws no random numbers of its own")
+    @Test("The pure modules use no clock, task, lock, print or system randomness")
     func pureRingCalls() throws {
         let banned = try Regex(
             #"ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|\bTask\s*[{(]|Task\.|\.random\(in: [^,]*\)$|"#
@@ -44,7 +44,7 @@ import Testing
     }
 
     /// Else it could not run in the simulator.
-    @Test("The client and the recipes ask only their runtime for the time, for chance and for tasks of their own")
+    @Test("The client and the recipes get time, randomness and background tasks only from their runtime")
     func runtimes() throws {
         let banned = try Regex(
             #"ContinuousClock\.now|SuspendingClock|SystemRandom|SystemClock|Task\.sleep|Task(\.detached)?\s*\{|DispatchQueue"#
@@ -67,7 +67,7 @@ import Testing
         }
     }
 
-    @Test("One function makes the timeouts of all recipes, so that each tells an outage from waiting")
+    @Test("Recipes create deadlineExceeded errors only in the shared timeout helper")
     func timeouts() throws {
         let making = try Regex(#"(\(|\? |^\s*)\.deadlineExceeded( :|,)"#)
         for file in tree.files where file.path.hasPrefix("Recipes/") && !file.path.hasSuffix("+Timeout.swift") {
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test("Only storage and the simulator make receipts")
+    @Test("Only the storage module and test code create a DurableReceipt")
     func receipts() throws {
         let making = try Regex(#"DurableReceipt\("#)
         for file in tree.files
@@ -87,7 +87,7 @@ import Testing
     }
 
     /// Swift calls `é` and `e` with an accent equal, servers do not: nodes are told apart by their bytes.
-    @Test("No name or path of a node is a key as String")
+    @Test("Modules that handle node names use no String as the key of a set or dictionary")
     func keys() throws {
         let texts = try Regex(#"\bSet<String>|\[String\s*:|\bDictionary<String\b"#)
         let exempt = [
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test("No test sleeps")
+    @Test("No test calls sleep, outside the exempt support files")
     func noSleeping() throws {
         let sleeping = try Regex(#"Task\.sleep|usleep\(|Thread\.sleep|\bsleep\("#)
         // TestLanes ends tests that take too long; simulated time costs none.
@@ -123,7 +123,7 @@ import Testing
     }
 
     /// Only the slow stage `oldest-swift` runs the older compiler, so this test catches the known differences early.
-    @Test("The package does not ask for more than Swift 6.2 and macOS 15")
+    @Test("The package requires no more than Swift 6.2 and macOS 15, and uses no known Swift 6.3 feature")
     func minimumVersions() throws {
         let file = URL(filePath: #filePath + "/../../../../Package.swift").standardized
         let manifest = try String(contentsOf: file, encoding: .utf8)
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    @Test("No marks of unfinished work are left")
+    @Test("No source file contains a marker of unfinished work")
     func noMarks() throws {
         let marks = try Regex(#"\b(TODO|FIXME|XXX)\b"#)
         for file in tree.files where !file.path.hasPrefix("Tests/Rules/TidyTests/") {

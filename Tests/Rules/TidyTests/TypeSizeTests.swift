@@ -2,9 +2,9 @@ import Testing
 
 @testable import type_sizes
 
-@Suite("The counter of the size of types") struct TypeSizeTests {
+@Suite("Measuring the size of types") struct TypeSizeTests {
     @Test(
-        "Stored properties of an instance count, and nothing else",
+        "The type size counter counts stored instance properties, and no computed, static or local variables",
         arguments: [
             ("let a: Int; package private(set) weak var b: T?", "a b"),
             ("var (a, b) = (0, 0)", "a b"),
@@ -25,7 +25,7 @@ import Testing
         #expect(sizes.mapValues { $0.storedProperties.sorted().joined(separator: " ") } == ["Recipes.T": names])
     }
 
-    @Test("Extensions add up within a module, and a nested type counts for itself")
+    @Test("The type size counter adds up a type's extensions within a module, and counts nested types separately")
     func table() throws {
         let sizes = try sizes([
             "Sources/Base/A/T.swift": """
@@ -56,7 +56,9 @@ import Testing
                 """)
     }
 
-    @Test("What the counter cannot follow is an error, not a small type", arguments: ["enum T {", "}", "\"", "\"\\("])
+    @Test(
+        "The type size counter throws for unbalanced brackets or an unterminated string",
+        arguments: ["enum T {", "}", "\"", "\"\\("])
     func unbalanced(text: String) {
         #expect(throws: TypeSize.UnbalancedBrackets.self) { try sizes(["Recipes/T.swift": text]) }
     }

@@ -16,7 +16,7 @@ import Testing
         try #require(files.count > 100)
     }
 
-    @Test("Tests wait with `until`, `Heard`, `Mailbox` or `awaitCallback`, which cancellation ends")
+    @Test("Tests contain no polling loop or raw continuation that cancellation cannot end")
     func cancellable() throws {
         let banned = try Regex(#"while .*Task\.yield|while \(try\? await|with(Checked|Unsafe)\w*Continuation"#)
         for file in files {
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test("A file with asynchronous tests gives them a time limit")
+    @Test("Every file with asynchronous tests has the trait .live or .aside, which sets a time limit")
     func limited() {
         for file in files {
             let text = file.lines.joined(separator: "\n")

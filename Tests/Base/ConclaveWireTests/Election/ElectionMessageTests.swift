@@ -29,7 +29,7 @@ struct ElectionMessageTests {
         return writer.bytes
     }
 
-    @Test("Every captured notification is read and written back byte by byte")
+    @Test("Every captured election notification round-trips byte for byte")
     func notificationsRoundTrip() throws {
         #expect(Self.notifications.count == 9)
         for frame in Self.notifications {
@@ -40,7 +40,7 @@ struct ElectionMessageTests {
         }
     }
 
-    @Test("The fields of a captured notification are where they should be")
+    @Test("A captured election notification decodes to the expected state, leader, zxid, round and epoch")
     func notificationFields() throws {
         let frame = try #require(Self.captured.first { $0.note.hasPrefix("state 2 leader 3 zxid 0x200000009") })
         let decoded = try notification(Array(bytes(frame.hex).dropFirst(4)))
@@ -53,7 +53,7 @@ struct ElectionMessageTests {
         #expect(String(decoding: decoded.configuration, as: UTF8.self).hasSuffix("version=0"))
     }
 
-    @Test("An observer's vote is for nobody")
+    @Test("An observer's captured vote has the minimum value as its leader, zxid and epoch")
     func observerVote() throws {
         let frame = try #require(Self.captured.first { $0.note.hasPrefix("LOOKING observer 2") })
         let decoded = try notification(Array(bytes(frame.hex).dropFirst(4)))
@@ -62,7 +62,7 @@ struct ElectionMessageTests {
         #expect(decoded.peerEpoch == .min)
     }
 
-    @Test("A notification of 28 bytes takes the epoch from its zxid")
+    @Test("An old election notification of 28 bytes takes the peer epoch from its zxid")
     func oldNotification() throws {
         var writer = ByteWriter()
         writer.writeInt32(0)
@@ -74,7 +74,7 @@ struct ElectionMessageTests {
         #expect(decoded.configuration.isEmpty)
     }
 
-    @Test("A notification of 40 bytes has version 0; one of version 1 has no configuration")
+    @Test("An election notification of 40 bytes has version 0, and one of version 1 has no configuration")
     func notificationsWithoutConfiguration() throws {
         let whole = Array(Self.notifications[0].dropFirst(4))
         #expect(try notification(Array(whole[..<40])).version == 0)
@@ -85,7 +85,7 @@ struct ElectionMessageTests {
         #expect(decoded.configuration.isEmpty)
     }
 
-    @Test("A notification cut anywhere else is refused")
+    @Test("A truncated election notification is refused, except at the old formats' lengths of 28 and 40 bytes")
     func cutNotifications() {
         let whole = Array(Self.notifications[0].dropFirst(4))
         for length in 0..<whole.count where length != 28 && length != 40 {
@@ -94,7 +94,8 @@ struct ElectionMessageTests {
     }
 
     @Test(
-        "Unknown states and impossible lengths of the configuration are refused", arguments: [-1, 4, 1_000] as [Int32])
+        "An election notification with an unknown state or an impossible configuration length is refused",
+        arguments: [-1, 4, 1_000] as [Int32])
     func badNotifications(number: Int32) {
         var whole = Array(Self.notifications[0].dropFirst(4))
         whole.replaceSubrange(0..<4, with: withUnsafeBytes(of: number.bigEndian) { Array($0) })
@@ -104,7 +105,7 @@ struct ElectionMessageTests {
         #expect(throws: DecodingError.self) { try notification(whole) }
     }
 
-    @Test("Captured handshakes are read and written back byte by byte, with bytes behind them")
+    @Test("Captured election handshakes round-trip, ignore trailing bytes, and are incomplete when truncated")
     func handshakesRoundTrip() throws {
         #expect(Self.handshakes.count == 3)
         for captured in Self.handshakes {
@@ -120,7 +121,7 @@ struct ElectionMessageTests {
         #expect(several.addresses.map(\.description) == ["127.0.0.1:23921", "127.0.0.2:23923"])
     }
 
-    @Test("A first number that is not negative is the id of an old server")
+    @Test("An election handshake that starts with a non-negative number is read as the id of an old server")
     func oldHandshake() throws {
         var writer = ByteWriter()
         writer.writeInt64(7)
@@ -129,7 +130,7 @@ struct ElectionMessageTests {
         #expect(decoded.count == 8)
     }
 
-    @Test("Addresses of IPv6 stand in brackets; wildcards are told from the others")
+    @Test("An election handshake writes IPv6 addresses in brackets, and wildcard addresses are recognised")
     func addresses() throws {
         let addresses = [PeerAddress(host: "2001:db8::1", port: 3888), PeerAddress(host: "::", port: 3888)]
         let handshake = ElectionHandshake(server: ServerID(rawValue: -3), addresses: addresses)
@@ -143,7 +144,7 @@ struct ElectionMessageTests {
     }
 
     @Test(
-        "Handshakes that make no sense are refused",
+        "An election handshake with a malformed address is refused",
         arguments: ["no port", "host:", ":1", "host:65536", "host:-1", "a:1|", "[::1:3", "host:1x"])
     func badAddresses(text: String) {
         var writer = ByteWriter()
@@ -153,7 +154,7 @@ struct ElectionMessageTests {
         #expect(throws: DecodingError.self) { try ElectionHandshake.decode(writer.bytes) }
     }
 
-    @Test("The length of the addresses is bounded on both sides")
+    @Test("An election handshake with an invalid length or version is refused, and encoding stays within the limit")
     func handshakeLimits() throws {
         for length in [0, -1, 2_049, .max, .min] as [Int32] {
             var writer = ByteWriter()
@@ -173,7 +174,7 @@ struct ElectionMessageTests {
         #expect(try ElectionHandshake.decode(bytes) != nil)
     }
 
-    @Test("Flipped bits are refused or read, and never trap")
+    @Test("Decoding an election notification or handshake with any one bit flipped never traps")
     func flippedBits() {
         for original in [Self.notifications[0], Self.handshakes[2]] {
             for index in original.indices {

@@ -3,7 +3,7 @@ import ConclaveWire
 import Testing
 
 struct HistorySummaryTests {
-    @Test("A vote whose greeting is cut at any length still counts, and only the whole greeting has the fork")
+    @Test("A vote with a truncated history summary still decodes, and only a complete summary carries the fork")
     func truncated() throws {
         var greeting = HistorySummary(id: ClusterID(random: 9), met: [1, 2])
         (greeting.lastWrite, greeting.highestEpoch) = (.init(Zxid(epoch: 7, counter: 1), at: nil), 7)

@@ -5,7 +5,7 @@ import Testing
 struct HistoryOfferTests {
     private func zxid(_ epoch: Int64, _ counter: Int64) -> Zxid { Zxid(rawValue: epoch << 32 | counter) }
 
-    @Test("A trail tells what its history lacks, through epochs without transactions")
+    @Test("An epoch history finds the fork before a zxid that it lacks, and an epoch whose tags conflict")
     func fork() {
         var trail = EpochHistory()
         trail.begin(2, tag: 20, behind: zxid(1, 5))
@@ -20,7 +20,7 @@ struct HistoryOfferTests {
         #expect(trail.conflictingEpoch(in: twin, through: zxid(1, 5)) == nil)
     }
 
-    @Test("An offer comes back as it was, is bounded, and no changed byte traps")
+    @Test("A history offer round-trips, stays small after 200 epochs, and decodes corrupted bytes without a trap")
     func fuzzed() {
         var trail = EpochHistory()
         for epoch: Int64 in 1...200 { trail.begin(epoch, tag: -epoch, behind: zxid(epoch - 1, 3)) }

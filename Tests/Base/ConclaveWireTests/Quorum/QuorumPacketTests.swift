@@ -6,7 +6,7 @@ struct QuorumPacketTests {
     /// Everything that was captured save the raw snapshot, which is no packet.
     static let captured = Vectors.quorumPackets.filter { $0.type != "SNAPSHOT" }.map { bytes($0.hex) }
 
-    @Test("Captured packets are understood and said again byte for byte")
+    @Test("Captured quorum packets round-trip byte for byte")
     func capturedPackets() throws {
         for vector in Vectors.quorumPackets where vector.type != "SNAPSHOT" {
             var decoder = QuorumPacketDecoder()
@@ -18,7 +18,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Captured packets have the kind that they were captured as")
+    @Test("Captured quorum packets decode to their recorded kinds, and cover every kind")
     func kinds() throws {
         let names: [String: QuorumPacket.Kind] = [
             "REQUEST": .request, "PROPOSAL": .proposal, "ACK": .ack, "COMMIT": .commit, "PING": .ping,
@@ -37,7 +37,7 @@ struct QuorumPacketTests {
     }
 
     @Test(
-        "A stream of all captured packets is cut the same way whatever the pieces",
+        "The quorum packet decoder returns the same packets whatever the size of the input pieces",
         arguments: [1, 2, 3, 7, 19, 64, 4096])
     func pieces(size: Int) throws {
         let stream = Self.captured.flatMap { $0 }
@@ -50,7 +50,7 @@ struct QuorumPacketTests {
         #expect(decoded == Self.captured)
     }
 
-    @Test("A packet that is cut anywhere is waited for")
+    @Test("The quorum packet decoder waits for the rest of a packet that is split at any byte")
     func cut() throws {
         for whole in Self.captured {
             for length in 0..<whole.count {
@@ -63,7 +63,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Any byte changed gives an error, another packet, or a wait, and what is understood can be said again")
+    @Test("A quorum packet with a corrupted byte never traps the decoder, and round-trips if it still decodes")
     func flipped() {
         for whole in Self.captured {
             var changed = whole
@@ -78,7 +78,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("A kind that does not exist is an error, and stays one")
+    @Test("An unknown quorum packet kind is an error, and the decoder keeps failing afterwards")
     func unknownKind() {
         for kind: Int32 in [0, 20, -1, .max, .min] {
             var decoder = QuorumPacketDecoder()
@@ -92,7 +92,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Data may be as long as the limit and not longer, and costs nothing before it is there")
+    @Test("Quorum packet data at the size limit is accepted, and an invalid length is refused before data arrives")
     func dataLimit() throws {
         let packet = QuorumPacket(.proposal, zxid: .zero, data: [UInt8](repeating: 7, count: 100))
         var exact = QuorumPacketDecoder(maximumBytes: 100)
@@ -108,7 +108,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Identities may take as much as data; a count or a length beyond that is an error at once")
+    @Test("A quorum packet whose identity count or length exceeds the limit is refused before the rest arrives")
     func identityLimits() throws {
         func packet(count: Int32, length: Int32) throws -> QuorumPacket? {
             var decoder = QuorumPacketDecoder(maximumBytes: 1_000)
@@ -124,7 +124,7 @@ struct QuorumPacketTests {
         #expect(try packet(count: 125, length: 900) == nil)
     }
 
-    @Test("Thousands of identities come through, in pieces too")
+    @Test("A quorum packet with 4,000 identities decodes, both in pieces and whole")
     func manyIdentities() throws {
         let identities = (0..<4_000).map {
             Identity(scheme: "digest", id: "user\($0):\(String(repeating: "x", count: 28))")
@@ -140,7 +140,7 @@ struct QuorumPacketTests {
         #expect(try decoder.next() == packet)
     }
 
-    @Test("Null and empty are different, for data and for identities")
+    @Test("A quorum packet keeps null and empty apart, for both data and identities")
     func nulls() throws {
         for data: [UInt8]? in [nil, []] {
             for identities: [Identity]? in [nil, []] {
@@ -150,7 +150,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Identities that are null or not UTF-8 cost no learner its connection")
+    @Test("A quorum packet still decodes if its identities are null or not valid UTF-8")
     func oddIdentities() throws {
         let odd = written {
             $0.writeInt32(1); $0.writeInt64(-1); $0.writeInt32(-1); $0.writeInt32(2)
@@ -163,7 +163,7 @@ struct QuorumPacketTests {
         #expect(packet.identities?.last?.scheme == "digest")
     }
 
-    @Test("The bytes behind the last packet are given back, and packets may follow later")
+    @Test("takeRest returns the bytes after the last quorum packet, and the decoder can be used again")
     func rest() throws {
         let packet = QuorumPacket(.snapshot, zxid: Zxid(epoch: 1, counter: 5))
         var decoder = QuorumPacketDecoder()
@@ -175,7 +175,7 @@ struct QuorumPacketTests {
         #expect(try decoder.next() == packet)
     }
 
-    @Test("A long run of small packets, arriving bytewise behind a large one, takes time in proportion")
+    @Test("A large quorum packet fed byte by byte, and 20,000 small packets after it, decode in linear time")
     func longRun() throws {
         var decoder = QuorumPacketDecoder()
         let large = QuorumPacket(.proposal, zxid: .zero, data: [UInt8](repeating: 1, count: 200_000))

@@ -16,7 +16,7 @@ struct QuorumPayloadTests {
         return packets
     }
 
-    @Test("Learners say who they are")
+    @Test("Captured FOLLOWERINFO and OBSERVERINFO payloads round-trip with the server id and protocol version")
     func learnerInfo() throws {
         for packet in try captured("FOLLOWERINFO") + captured("OBSERVERINFO") {
             let info = LearnerInfo(packet.data)
@@ -26,7 +26,7 @@ struct QuorumPayloadTests {
         }
     }
 
-    @Test("A learner may say less: number, version and configuration may be missing")
+    @Test("A truncated LearnerInfo decodes with defaults for the missing id and versions")
     func shortLearnerInfo() {
         let whole = LearnerInfo(serverID: ServerID(rawValue: 5), configurationVersion: 0x1_0000_0003).data
         for length in 0...whole.count {
@@ -38,7 +38,7 @@ struct QuorumPayloadTests {
         #expect(LearnerInfo(nil).serverID == nil)
     }
 
-    @Test("The leader tells the version of the protocol")
+    @Test("LeaderInfo matches the captured payload, and carries the revalidation level in an extra byte")
     func leaderInfo() throws {
         let packet = try captured("LEADERINFO")[0]
         #expect(try LeaderInfo(packet.data) == LeaderInfo())
@@ -53,7 +53,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try LeaderInfo([0, 1, 0]) }
     }
 
-    @Test("The acknowledgement of an epoch carries the current one, or -1")
+    @Test("Captured ACKEPOCH payloads round-trip and carry the current epoch, or none for -1")
     func ackEpoch() throws {
         let packets = try captured("ACKEPOCH")
         var epochs: [Int64?] = []
@@ -66,7 +66,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try AckEpoch([0]) }
     }
 
-    @Test("Forwarded requests carry session, number, operation and the body as it came")
+    @Test("Captured forwarded requests round-trip with body and identities, and null or short ones are refused")
     func forwardedRequests() throws {
         for packet in try captured("REQUEST") {
             let request = try ForwardedRequest(packet)
@@ -89,7 +89,7 @@ struct QuorumPayloadTests {
         }
     }
 
-    @Test("The answer to a ping lists sessions with their timeouts")
+    @Test("A learner's captured ping reply decodes to its sessions and their timeouts")
     func touches() throws {
         let pings = try captured("PING", "learner->leader")
         #expect(try SessionTouches.decode(pings[0].data) == [])
@@ -100,7 +100,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try SessionTouches.decode([UInt8](repeating: 0, count: 23)) }
     }
 
-    @Test("A session is asked for and confirmed")
+    @Test("Session revalidation requests and answers round-trip, and malformed ones are refused")
     func revalidation() throws {
         let question = try captured("REVALIDATE", "learner->leader")[0]
         let request = try RevalidationRequest(question.data)
@@ -123,7 +123,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try RevalidationRequest(nil) }
     }
 
-    @Test("A proposal keeps the bytes it came as, and a new one has the bytes that the log has")
+    @Test("A captured proposal keeps its bytes, and encoding its transaction again gives an equal proposal")
     func proposals() throws {
         for packet in try captured("PROPOSAL") + captured("INFORM") {
             let proposal = try Proposal(body: packet.data)
@@ -135,7 +135,7 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try Proposal(body: []) }
     }
 
-    @Test("An activation names the leader; observers get the proposal with it")
+    @Test("COMMITANDACTIVATE names the leader, and INFORMANDACTIVATE carries the proposal as well")
     func activation() throws {
         let commit = try captured("COMMITANDACTIVATE")[0]
         #expect(try Activation(commit.data) == Activation(leader: ServerID(rawValue: 3), body: nil))

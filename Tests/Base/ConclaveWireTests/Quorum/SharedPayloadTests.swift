@@ -22,7 +22,9 @@ struct SharedPayloadTests {
         }
     }
 
-    @Test("Packets that are kept stay what they were, however bytes come and packets are taken", arguments: 0..<20)
+    @Test(
+        "Decoded quorum packets keep their contents while the decoder receives and decodes more bytes",
+        arguments: 0..<20)
     func kept(seed: Int) throws {
         var random = SeededRandom(seed: UInt64(seed))
         let sent = packets(&random)
@@ -41,7 +43,7 @@ struct SharedPayloadTests {
         #expect(taken.map(\.bytes) == sent.map(\.bytes))
     }
 
-    @Test("Transactions in a row share a buffer of a bounded size")
+    @Test("Consecutive proposals share one payload buffer of bounded size")
     func sharing() throws {
         let packet = QuorumPacket(.proposal, data: [UInt8](repeating: 7, count: 1_004))
         var decoder = QuorumPacketDecoder()
@@ -51,7 +53,9 @@ struct SharedPayloadTests {
         #expect(sizes == Array(repeating: 32, count: 96) + [4, 4, 4, 4])
     }
 
-    @Test("A transaction keeps neither other packets nor the decoder's spare room alive", arguments: [0, 1_000])
+    @Test(
+        "A proposal's payload retains neither other kinds of packets nor the decoder's spare capacity",
+        arguments: [0, 1_000])
     func amplification(commits: Int) throws {
         let commit = QuorumPacket(.commit, zxid: .zero).bytes
         var decoder = QuorumPacketDecoder()
@@ -63,7 +67,7 @@ struct SharedPayloadTests {
         #expect(payload.buffer.capacity < 100)
     }
 
-    @Test("What follows a transaction and is no packet fails only when its turn has come")
+    @Test("A malformed packet after a proposal throws only once the proposal has been returned")
     func malformedInRun() throws {
         var decoder = QuorumPacketDecoder(maximumBytes: 10)
         let good = QuorumPacket(.proposal, data: [1])

@@ -3,7 +3,7 @@ import RecipesTesting
 import TestLanes
 import Testing
 
-@Suite("The table of calls", .live, .serialized)
+@Suite("The table of public recipe calls", .live, .serialized)
 struct CallTableTests {
     private static let calls = Result { try PublicCall.ofRecipes() }
     private static let cellsAtOnce = 32
@@ -14,7 +14,7 @@ struct CallTableTests {
         return Table.rows.compactMap { row in calls[row.name]?.first.map { (row, $0) } }
     }
 
-    @Test("Every public call of the recipes has a row, and every row a call")
+    @Test("Every public asynchronous recipe call has a row in the call table, and every row matches a call")
     func complete() throws {
         let (calls, rows) = (try Self.calls.get().map(\.name), Set(Table.rows.map(\.name)))
         let (withoutRow, withoutCall) = (Set(calls).subtracting(rows).sorted(), rows.subtracting(calls).sorted())
@@ -42,7 +42,9 @@ struct CallTableTests {
         return lines.joined(separator: "\n")
     }
 
-    @Test("Every call does what the manual says", arguments: Situation.allCases)
+    @Test(
+        "Every public recipe call behaves in the given situation as its row in the call table specifies",
+        arguments: Situation.allCases)
     func cells(situation: Situation) async throws {
         let only = ProcessInfo.processInfo.environment["CALLS"] ?? "."
         let rows = try Self.entries().filter { $0.row.reason(against: situation, $0.call) == nil }.map(\.row)
@@ -62,7 +64,7 @@ struct CallTableTests {
         }
     }
 
-    @Test("Calls are found in every form of declaration")
+    @Test("The source scanner finds public asynchronous calls in every form of declaration")
     func finding() {
         let source = """
             public struct Box<Item>: Sendable {

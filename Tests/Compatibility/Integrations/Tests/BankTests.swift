@@ -36,7 +36,7 @@ struct BankTests {
         }
     }
 
-    @Test("It answers 409 for a busy account, and 503 without servers while it still serves its settings")
+    @Test("The bank service answers 409 for a locked account and 503 in an outage, but still serves its settings")
     func statuses() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let bank = try await Replica(version: 1, servers: servers.connectString)
@@ -60,7 +60,7 @@ struct BankTests {
         }
     }
 
-    @Test("Two versions lose no field through a publication, an update and a rollback, and log no warning")
+    @Test("Two service versions lose no settings field in a publish, an update and a rollback, and log no warning")
     func rollingDeploy() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let stored = SharedConfiguration<String>(try await servers.connect(), at: "/bank/settings")

@@ -8,7 +8,9 @@ import Testing
 
 @Suite("A schedule as a service")
 struct RecipeServiceTests {
-    @Test("A graceful shutdown lets the job end, and is no failure", .timeLimit(.minutes(2)))
+    @Test(
+        "A graceful shutdown lets a running scheduled job finish, and the run is recorded as succeeded",
+        .timeLimit(.minutes(2)))
     func shutdown() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(30)))

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The manual's service and its configuration", .timeLimit(.minutes(2)))
 struct ShopTests {
-    @Test("The manual shows it as it is, and it has at most 30 lines")
+    @Test("The manual shows the shop service's source verbatim, and the source has at most 30 lines")
     func manual() throws {
         let tests = URL(filePath: #filePath).deletingLastPathComponent()
         let source = try String(contentsOf: tests.appending(path: "../Sources/Shop/main.swift"), encoding: .utf8)
@@ -30,7 +30,7 @@ struct ShopTests {
         #expect(page.contains("```\n\(adapter)```\n"))
     }
 
-    @Test("It leads, consumes with the newest settings, and hands over at a graceful shutdown")
+    @Test("The shop service leads, consumes orders with the newest settings, and hands over at a graceful shutdown")
     func life() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try await servers.connect()
@@ -58,7 +58,7 @@ struct ShopTests {
         }
     }
 
-    @Test("The provider reads every type, and tells a watcher of changes of its key only")
+    @Test("The configuration provider reads every value type, and notifies a watcher only when its key changes")
     func provider() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let set = ConfigurationSet(try await servers.connect(), at: "/settings")

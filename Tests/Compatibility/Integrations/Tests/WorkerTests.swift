@@ -8,7 +8,7 @@ struct WorkerTests {
     private static let (user, password) = ("shop", "not-for-logs")
 
     @Test(
-        "It leads, goes on when a server dies, leads again after a lost session, and ends in order",
+        "A worker keeps working when a server dies, leads again after a lost session, and shuts down cleanly",
         .timeLimit(.minutes(2)))
     func life() async throws {
         try await withTestEnsemble { servers in
@@ -45,7 +45,9 @@ struct WorkerTests {
         }
     }
 
-    @Test("One that waits for its turn ends in order too, and one that has lost its servers", .timeLimit(.minutes(2)))
+    @Test(
+        "A worker exits cleanly on SIGTERM while it waits for leadership or has lost its servers",
+        .timeLimit(.minutes(2)))
     func others() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let master = try start("a", beside: servers)

@@ -9,7 +9,8 @@ struct ScopeTests {
     enum Kind: CaseIterable { case actor, mainActor, plain, helped }
 
     @Test(
-        "A body uses its caller's state, and is cancelled when its hold is lost", arguments: Scope.allCases,
+        "A scope's body can use its caller's isolated state, and is cancelled when the scope is interrupted",
+        arguments: Scope.allCases,
         Kind.allCases)
     func cancelled(_ scope: Scope, _ kind: Kind) async throws {
         let caller: any Caller =
@@ -37,7 +38,7 @@ struct ScopeTests {
         }
     }
 
-    @Test("A body that keeps its actor busy is cancelled too")
+    @Test("A lock body that blocks the main actor is still cancelled when the lock is lost")
     @MainActor func busy() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try await servers.connect()
@@ -59,7 +60,7 @@ struct ScopeTests {
         func send() async { count += 1 }
     }
 
-    @Test("Outside of actors a body may be @concurrent")
+    @Test("A lock body outside any actor can be @concurrent and use a non-Sendable value")
     func concurrent() async throws {
         let servers = try await TestEnsemble.start(servers: 1)
         let connection = OldConnection()
@@ -70,7 +71,7 @@ struct ScopeTests {
         await servers.stop()
     }
 
-    @Test("A scope returns what is not Sendable")
+    @Test("A lock scope can return a value that is not Sendable")
     func result() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let connection = Connection()

@@ -3,8 +3,8 @@ import ConclaveWire
 import Testing
 import WireFixtures
 
-/// What captured messages say: a codec that mixes up two fields both ways gives the same bytes and would not be found
-/// out by comparing them.
+/// Checks the decoded fields of captured messages. A codec that swaps two fields in both directions still produces the
+/// same bytes, so a round trip alone would not find that mistake.
 struct MeaningTests {
     private func exchange(_ name: String) throws -> Vectors.Exchange {
         try #require((Vectors.clientFrames + Vectors.saslFrames).first { $0.name == name })

@@ -5,7 +5,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// What instruments hear of calls, and how recipes use them.
+/// How calls and recipe steps are reported to instruments.
 @Suite("Instrumented calls", .live)
 struct CallTests {
     @Test("Instruments see each call begin and end once, with the error that the call throws")

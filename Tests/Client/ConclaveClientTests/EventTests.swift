@@ -6,7 +6,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// What clients tell of their sessions.
+/// The events that a client reports about its session.
 @Suite("Client events", .live)
 struct EventTests {
     @Test("A client reports the lost connection, failed attempts and reconnection when its server restarts")

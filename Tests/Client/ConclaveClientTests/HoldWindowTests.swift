@@ -6,8 +6,8 @@ import TestFixtures
 import TestLanes
 import Testing
 
-/// What an answered write is worth, by the kind of server. With a timeout of 10 s half a tick has 2 s at the most, far more than
-/// these tests take.
+/// Whether an answered write extends the hold window at once, for each kind of server. Without ping confirmation and
+/// with a timeout of 10 s, the client waits 2 s before it counts a write, which is far longer than these tests take.
 @Suite(.live) struct HoldWindowTests {
     private static let margin = Duration.milliseconds(500)
 
@@ -26,7 +26,7 @@ import Testing
                 let first = ContinuousClock.now + client.sessionTimeout - HoldWindowTests.margin
                 try await HoldWindowTests.pass { _ = try await client.exists("/a") }
                 try await client.create("/a")
-                // Its answer comes behind that to the client's own question.
+                // This reply arrives after the reply to the client's ping confirmation request.
                 _ = try await client.exists("/a")
                 if isOurs {
                     // A pause while it is computed makes it earlier.
@@ -50,7 +50,7 @@ import Testing
             try await done
         }
         try await Self.pass { try await answer { try await client.delete("/a") } }
-        // Whoever is answered behind the question knows that it has been.
+        // Once this reply has arrived, the earlier ping confirmation request has been answered too.
         try await answer { try await client.delete("/a") }
         #expect(client.validUntil <= first)
         #expect(client.isHolding)

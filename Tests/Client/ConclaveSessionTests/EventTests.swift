@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import Testing
 
-/// What a session's machine tells for logs and metrics.
+/// The events that the session machine records for logs and metrics.
 struct EventTests {
     private func conversation(_ servers: String = "a:1") throws -> Conversation {
         try Conversation(servers) { $0.recordsEvents = true }

@@ -45,7 +45,7 @@ struct HangTests {
         return outcome
     }
 
-    /// Has had an answer that took so long.
+    /// Returns a connected session that has measured the given round-trip time, and its server.
     private func served(_ servers: String = "a:1,b:2,c:3", roundTrip: Int64 = 0, isConclave: Bool = true) throws -> (
         Conversation, HostAddress
     ) {

@@ -3,12 +3,12 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-/// What an answered ping is worth, by the kind of server.
+/// When an answered ping extends the hold window, for each kind of server.
 @Suite struct HoldWindowTests {
     /// The end of a window that counts from a moment, with the timeout of ``Conversation``.
     private func end(from milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds + 8_550) }
 
-    // MARK: The question
+    // MARK: The ping confirmation request
 
     @Test("The client asks once per connection whether the server confirms pings, after the first ping or write")
     func question() throws {
@@ -70,7 +70,7 @@ import Testing
         #expect(talk.actions().contains(.disconnect(link: link)))
     }
 
-    // MARK: What it changes
+    // MARK: The effect of ping confirmation
 
     @Test("Once the server says that it confirms pings, earlier and later ping replies extend the hold window")
     func confirmed() throws {
@@ -164,7 +164,7 @@ import Testing
             try #require(until <= heardAt + timeout, "timeout \(timeout), half a tick \(halfTick), end \(end)")
             leastShare = min(leastShare, Int(until * 100 / (heardAt + timeout)))
         }
-        // It does not keep safe by promising nothing.
+        // An empty window would be trivially safe, so check that the window is never empty.
         #expect(leastShare > 0)
     }
 }

@@ -3,7 +3,7 @@ import ConclaveSystem
 import TestLanes
 import Testing
 
-/// Telling a program's own code.
+/// Delivering events to the application's listener.
 @Suite("Delivering events to a listener", .live)
 struct EventDispatcherTests {
     @Test(

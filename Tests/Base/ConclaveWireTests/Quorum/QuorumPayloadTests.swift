@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveWire
 import Testing
 
-/// What stands in the data of quorum packets.
+/// The payloads in the data field of quorum packets.
 struct QuorumPayloadTests {
     private func captured(_ type: String, _ direction: String? = nil) throws -> [ConclaveWire.QuorumPacket] {
         var packets: [ConclaveWire.QuorumPacket] = []

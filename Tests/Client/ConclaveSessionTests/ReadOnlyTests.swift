@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-/// A client at a server that has lost its quorum; how it looks for another is in ``IdentityTests``.
+/// A client at a server that has lost its quorum; how it looks for another is in ``CredentialAndReadOnlyTests``.
 struct ReadOnlyTests {
     private static func talk() throws -> Conversation {
         var talk = try Conversation("a:1,b:2", { $0.allowsReadOnly = true })

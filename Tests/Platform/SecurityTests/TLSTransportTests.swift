@@ -9,7 +9,7 @@ import Testing
 import TransportFixtures
 
 @Suite("TLS on sockets", .openSSL, .live)
-final class TransportTests: Sendable {
+final class TLSTransportTests: Sendable {
     let authority: Authority
     let loop: EventLoop
 

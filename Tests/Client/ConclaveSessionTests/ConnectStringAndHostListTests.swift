@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import Testing
 
-@Suite struct HostTests {
+@Suite struct ConnectStringAndHostListTests {
     @Test(
         "Valid connect strings are parsed into hosts with default ports and a chroot",
         arguments: [

@@ -2,7 +2,7 @@ import ConclaveCore
 import Testing
 
 @Suite("Errors")
-struct ErrorTests {
+struct CancellationErrorTests {
     @Test("isCancellation is true for CancellationError and the cancelled code, and false for the closed code")
     func cancellation() {
         let errors: [any Error] = [CancellationError(), ZooKeeperError(.cancelled), ZooKeeperError(.closed)]

@@ -11,7 +11,7 @@ import Testing
 /// A task is woken under a lock of its own, which its cancellation holds while a handler asks the client. So a client that woke
 /// it under the lock of the session would deadlock, and with it the thread of all sessions.
 @Suite("Waking the tasks of a client", .live)
-struct WakingTests {
+struct TaskWakeupDeadlockTests {
     /// Notes whether another thread could have asked the client while a task was woken.
     private final class Witness: TaskExecutor {
         let client: ZooKeeperClient

@@ -8,7 +8,7 @@ import Testing
 
 /// The events that a client reports about its session.
 @Suite("Client events", .live)
-struct EventTests {
+struct ClientEventTests {
     @Test("A client reports the lost connection, failed attempts and reconnection when its server restarts")
     func killedServer() async throws {
         let quorum = try await LocalQuorum.start(servers: 1)

@@ -12,7 +12,7 @@ import ToolFixtures
 @testable import ConclaveReplica
 
 @Suite("Access control changes on a running server", .live)
-struct ChangingAccessTests {
+struct AccessControlChangeTests {
     private func untilSuspended(_ client: ZooKeeperClient) async {
         for await state in client.states where state != .connected { break }
     }

@@ -8,7 +8,7 @@ import Testing
 @testable import ConclaveServer
 
 @Suite("Security settings, logins and the audit log", .live)
-struct SettingsTests {
+struct SecuritySettingsTests {
     let folder: Folder
 
     init() throws { folder = try Folder() }

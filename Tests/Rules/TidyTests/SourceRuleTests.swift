@@ -5,7 +5,7 @@ import Testing
 @testable import type_sizes
 
 /// The rules of the house, checked over the project's own sources.
-@Suite(.aside) struct TidyTests {
+@Suite(.aside) struct SourceRuleTests {
     let tree: SourceTree
 
     init() throws { tree = try SourceTree.project.get() }

@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 @Suite("TLS in memory", .openSSL, .aside)
-struct EngineTests {
+struct TLSEngineTests {
     static let versions: [TLSSettings.Version] = [.tls12, .tls13]
     let authority: Authority
 

@@ -7,7 +7,7 @@ import Testing
 @testable import ConclaveIdentity
 
 @Suite("Distinguished names and certificate parsing", .aside)
-struct NameTests {
+struct CertificateNameTests {
     private func attribute(_ type: [UInt8], _ text: String, tag: UInt8 = 0x0C) -> [UInt8] {
         DER.make(0x30, DER.make(6, type.count == 1 ? [0x55, 4] + type : type), DER.make(tag, Array(text.utf8)))
     }

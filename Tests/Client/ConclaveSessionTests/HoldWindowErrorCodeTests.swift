@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-@Suite("Which answers extend the hold window") struct LeaderProofTests {
+@Suite("Which answers extend the hold window") struct HoldWindowErrorCodeTests {
     private static let proofs: [ZooKeeperError.Code] = [.ok, .noNode, .nodeExists, .badVersion, .notEmpty]
     private static let delete = ClientRequest.delete(path: "/a", version: -1)
 

@@ -8,7 +8,7 @@ import Testing
 @testable import ConclaveTLS
 
 @Suite("Key stores", .aside)
-struct StoreTests {
+struct KeyStoreTests {
     private func context(_ key: StoreFile, trust: String = "trust.pem", revokes: Bool = false) throws -> TLSContext {
         var settings = TLSSettings()
         (settings.keyStore, settings.trustStore) = (key, StoreFile(stored(trust), password: "secret"))

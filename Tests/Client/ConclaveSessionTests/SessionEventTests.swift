@@ -3,7 +3,7 @@ import ConclaveSession
 import Testing
 
 /// The events that the session machine records for logs and metrics.
-struct EventTests {
+struct SessionEventTests {
     private func conversation(_ servers: String = "a:1") throws -> Conversation {
         try Conversation(servers) { $0.recordsEvents = true }
     }

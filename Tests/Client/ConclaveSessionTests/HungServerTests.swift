@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// A client leaves a server that hangs, and no other.
-struct HangTests {
+struct HungServerTests {
     /// What the servers do.
     private struct Scene {
         var answersHeartbeats = false

@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-@Suite struct IdentityTests {
+@Suite struct CredentialAndReadOnlyTests {
     static let credential = SessionCredential(scheme: "digest", secret: Array("u:p".utf8))
 
     @Test("A credential is sent at once, completes on its reply, and is sent first on the next connection")

@@ -5,7 +5,7 @@ import WireFixtures
 
 /// Checks the decoded fields of captured messages. A codec that swaps two fields in both directions still produces the
 /// same bytes, so a round trip alone would not find that mistake.
-struct MeaningTests {
+struct CapturedFieldValueTests {
     private func exchange(_ name: String) throws -> Vectors.Exchange {
         try #require((Vectors.clientFrames + Vectors.saslFrames).first { $0.name == name })
     }

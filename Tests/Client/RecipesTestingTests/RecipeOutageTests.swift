@@ -8,7 +8,7 @@ import Testing
 
 /// Queues, double barriers, monitors and boards while servers are away, sessions are lost and clients close.
 @Suite("Recipes during outages and lost sessions", .live)
-struct WorkOverOutagesTests {
+struct RecipeOutageTests {
     private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
     /// Ends the session of a client that has no connection, so that it has sent nothing meanwhile.

@@ -5,7 +5,7 @@ import Synchronization
 import TestLanes
 import Testing
 
-@Suite(.live) struct MachineTests {
+@Suite(.live) struct ClockThreadAndProcessTests {
     @Test("The monotonic clock does not go backwards, and the wall clock agrees with Foundation's Date")
     func clocks() {
         let first = SystemClock.now()

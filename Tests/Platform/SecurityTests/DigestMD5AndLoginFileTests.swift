@@ -3,7 +3,7 @@ import TestLanes
 import Testing
 
 @Suite("DIGEST-MD5 and login files", .aside)
-struct LoginTests {
+struct DigestMD5AndLoginFileTests {
     private let bob = Login(user: "bob", password: "secret")
     /// From `sasl-frames.json`.
     private let server = DigestMD5(.clients, nonce: "CO6KeYFcb4JXDpGJBGsnLpWlzoIvkSnKAy5rF+av")

@@ -4,7 +4,7 @@ import Testing
 import WireFixtures
 
 /// What decoders must not accept, and what they must put up with.
-struct RefusalTests {
+struct MalformedRequestTests {
     private func request(
         _ operation: OperationCode, _ write: (inout ByteWriter) -> Void
     ) throws(DecodingError) -> ClientRequest {

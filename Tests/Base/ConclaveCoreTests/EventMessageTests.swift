@@ -2,7 +2,7 @@ import ConclaveCore
 import Testing
 
 @Suite("Event messages and levels")
-struct EventTests {
+struct EventMessageTests {
     @Test("Control characters in text are made visible, and tabs and newlines are kept only on request")
     func visible() {
         #expect("plain text ~".visible() == "plain text ~")

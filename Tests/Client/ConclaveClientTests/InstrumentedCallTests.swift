@@ -7,7 +7,7 @@ import Testing
 
 /// How calls and recipe steps are reported to instruments.
 @Suite("Instrumented calls", .live)
-struct CallTests {
+struct InstrumentedCallTests {
     @Test("Instruments see each call begin and end once, with the error that the call throws")
     func errors() async throws {
         let recorder = ClientRecorder()

@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-@Suite struct TimeTests {
+@Suite struct PingAndTimeoutTests {
     @Test("A ping is sent a third of the timeout, less one second, after the handshake or the last answered write")
     func pings() throws {
         var talk = try Conversation()

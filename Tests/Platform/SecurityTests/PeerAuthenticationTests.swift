@@ -11,7 +11,7 @@ import Testing
 @testable import ConclaveServer
 
 @Suite("Authentication between servers")
-struct PeerTests {
+struct PeerAuthenticationTests {
     static let ports: [PeerPort] = [.election, .quorum]
     private let known = Login(user: "zk", password: "secret")
     private let seven = ServerID(rawValue: 7)

@@ -6,7 +6,7 @@ import TestLanes
 import Testing
 
 @Suite("Schedules and agreements on a test clock", .live)
-struct RecipesInTimeTests {
+struct ScheduleAndAgreementClockTests {
     private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
     /// Tells its steps, and never ends the one that the change names.

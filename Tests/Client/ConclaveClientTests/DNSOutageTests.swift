@@ -9,7 +9,7 @@ import Testing
 @testable import ConclaveClient
 
 @Suite("A client during a DNS outage", .live)
-struct NameOutageTests {
+struct DNSOutageTests {
     @Test(
         "While DNS is down, a session fails over to a server that it has never used, and logs a warning",
         arguments: [true, false])

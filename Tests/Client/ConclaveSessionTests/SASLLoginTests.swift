@@ -5,7 +5,7 @@ import ConclaveWire
 import Testing
 
 @Suite("Logging in")
-struct LoginTests {
+struct SASLLoginTests {
     private let bob = Login(user: "bob", password: "secret")
     private let server = DigestMD5(.clients, nonce: "n")
 

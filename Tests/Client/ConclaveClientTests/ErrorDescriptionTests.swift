@@ -4,7 +4,7 @@ import Foundation
 import Testing
 
 @Suite("Errors in events")
-struct EventTextTests {
+struct ErrorDescriptionTests {
     private struct Settings: Codable {
         enum Mode: String, Codable { case fast }
         struct Host: Codable { var port: UInt8 }

@@ -1,7 +1,7 @@
 import ConclaveCore
 import Testing
 
-struct ByteTests {
+struct ByteReaderAndWriterTests {
     @Test("ByteReader reads back every type that ByteWriter wrote, and throws at the end of the bytes")
     func roundTrip() throws {
         var writer = ByteWriter()

@@ -4,7 +4,7 @@ import ConclaveWire
 import Testing
 
 /// Requests and answers that are too long for one side: each fails by itself.
-@Suite struct SizeTests {
+@Suite struct OversizedMessageTests {
     static func set(_ bytes: Int, at path: NodePath = "/a") -> ClientRequest {
         .setData(path: path, data: [UInt8](repeating: 7, count: bytes), version: -1)
     }

@@ -83,7 +83,7 @@ struct PathTests {
         return bytes
     }
 
-    @Test("A path that is not valid UTF-8 is rejected", arguments: [[0xFF], [0xC3], [0xC0, 0x80], [0xE0, 0x80, 0x80]])
+    @Test("A non-UTF-8 path is rejected", arguments: [[0xFF], [0xC3], [0xC0, 0x80], [0xE0, 0x80, 0x80]])
     func notUTF8(bytes: [UInt8]) {
         #expect(NodePath(utf8: Array("/a".utf8) + bytes).violation == .notUTF8)
     }

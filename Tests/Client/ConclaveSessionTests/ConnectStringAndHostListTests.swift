@@ -40,7 +40,7 @@ import Testing
         #expect(chroot.visible(full.text) == path.text)
     }
 
-    @Test("A path outside the chroot is returned unchanged", arguments: ["/shopping", "/zookeeper/config", "/", "/sho"])
+    @Test("A path outside the chroot is unchanged", arguments: ["/shopping", "/zookeeper/config", "/", "/sho"])
     func outside(_ path: NodePath) {
         let chroot = Chroot("/shop")
         #expect(chroot.visible(path) == path)

@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test("The poller's wait ends without events at its deadline, and not before")
+    @Test("The poller's wait returns without events when a future or past deadline is reached")
     func deadlines() throws {
         var poller = try SystemPoller()
         defer { poller.close() }

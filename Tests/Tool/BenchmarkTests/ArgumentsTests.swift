@@ -4,10 +4,10 @@ import Testing
 
 @testable import conclave_bench
 
-@Suite("The command line of the suite")
+@Suite("The benchmark suite's command line")
 struct ArgumentsTests {
     @Test(
-        "What is not understood is refused with a sentence",
+        "An unknown option, an invalid value or a conflicting pair of options is refused with a specific message",
         arguments: [
             (["--fastest"], "unknown option --fastest"),
             (["--servers"], "--servers needs a value (N)"),
@@ -26,7 +26,9 @@ struct ArgumentsTests {
         #expect(error?.description == reason)
     }
 
-    @Test("A cost is measured on sets, beside servers without it", arguments: [("observers", 3, 1), ("backup", 1, 0)])
+    @Test(
+        "--cost-of runs only the set benchmarks, and compares with servers that lack the feature",
+        arguments: [("observers", 3, 1), ("backup", 1, 0)])
     func costs(extra: String, servers: Int, observers: Int) throws {
         let arguments = try BenchArguments(["--cost-of", extra])
         #expect(arguments.rival == .without)
@@ -34,19 +36,19 @@ struct ArgumentsTests {
         #expect(BenchCase.all(arguments).map(\.name) == ["set-1x1", "set-8x64", "set-64x1"])
     }
 
-    @Test("An option that is given twice takes its last value")
+    @Test("A benchmark option that is given twice takes its last value")
     func repeated() throws {
         #expect(try BenchArguments(["--quick", "--servers", "5", "--quick", "--servers", "1"]).servers == 1)
     }
 
-    @Test("The kernel's counts run only by name, also beside Redis")
+    @Test("The benchmarks of kernel counters run only when they are selected by name, also with --redis")
     func kernel() throws {
         #expect(!BenchCase.all(try BenchArguments([])).contains { $0.section == .kernel })
         let named = BenchCase.all(try BenchArguments(["--redis", "write-"]))
         #expect(named.map(\.name) == ["write-switches", "write-syscalls"])
     }
 
-    @Test("Rates replace the usual ones, sorted and once each")
+    @Test("--rate replaces the default rates with the given ones, sorted and without duplicates")
     func rates() throws {
         let arguments = try BenchArguments(["--rate", "500,20,500", "--quick"])
         #expect(arguments.readRates == [20, 500])
@@ -54,7 +56,7 @@ struct ArgumentsTests {
         #expect(names == ["get-rate-20", "get-rate-500", "set-rate-20", "set-rate-500"])
     }
 
-    @Test("Names of cases are unique, and a somebody else's ensemble is never killed")
+    @Test("Benchmark names are unique, and --connect leaves out the benchmarks that need servers of their own")
     func cases() throws {
         for words in [[], ["--quick"]] {
             let names = BenchCase.all(try BenchArguments(words)).map(\.name)
@@ -67,7 +69,7 @@ struct ArgumentsTests {
     }
 
     @Test(
-        "Addresses of an ensemble may be names or numbers, with a folder behind them",
+        "A connect string may have host names, IP addresses and a chroot, and is refused without a port",
         arguments: [
             ("127.0.0.1:2181,127.0.0.1:2182/app", true), ("localhost:2181", true), ("nowhere", false), ("", false),
         ])

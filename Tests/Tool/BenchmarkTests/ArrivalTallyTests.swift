@@ -3,7 +3,9 @@ import Testing
 
 @Suite("The schedule and the figures of an open-loop load")
 struct ArrivalTallyTests {
-    @Test("Requests are due at whole milliseconds, and their number matches the rate", arguments: [3, 1_000, 2_500])
+    @Test(
+        "Open-loop requests are due at whole milliseconds, and their number matches the rate",
+        arguments: [3, 1_000, 2_500])
     func schedule(rate: Int) {
         let times = Array(ArrivalTally(rate: rate, warmUp: .seconds(1), length: .seconds(2)).schedule)
         #expect(times.count == 3 * rate)
@@ -32,7 +34,7 @@ struct ArrivalTallyTests {
         #expect(abs(try #require(tally.figure.details["late_p99_us"]) - 400_000) < 20_000)
     }
 
-    @Test("The timeline files each outcome under the time at which its request was due")
+    @Test("The timeline records each outcome at the time when its request was due")
     func timeline() {
         var tally = ArrivalTally(rate: 20, warmUp: .zero, length: .milliseconds(200))
         for (due, hasSucceeded) in [(150, false), (0, true), (50, true), (100, true)] {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import conclave_bench
 
-@Suite("Two runs compared")
+@Suite("Comparing two benchmark runs")
 struct ComparisonTests {
     /// A run of forty cases whose repetitions scatter by a few per cent, from a seed.
     static func results(
@@ -32,7 +32,7 @@ struct ComparisonTests {
             settings: .init(servers: 3, observers: 0, seconds: 1.5, repetitions: repetitions), figures: figures)
     }
 
-    @Test("Two runs of the same program are no change", arguments: 1...20)
+    @Test("Two benchmark runs that differ only by noise are reported as unchanged", arguments: 1...20)
     func same(seed: UInt64) {
         let comparison = Comparison(before: Self.results(seed: seed), now: Self.results(seed: seed + 100))
         #expect(comparison.changes.count == 40)
@@ -40,7 +40,9 @@ struct ComparisonTests {
         #expect(comparison.text.contains("40 cases: no change"))
     }
 
-    @Test("A program that was made slower is slower, in every case and by how much", arguments: 1...20)
+    @Test(
+        "A run that is 1.4 times slower is reported as slower in every case, with the overall factor",
+        arguments: 1...20)
     func slower(seed: UInt64) {
         let comparison = Comparison(before: Self.results(seed: seed), now: Self.results(seed: seed + 100, factor: 1.4))
         #expect(comparison.changed.count == 40)
@@ -49,7 +51,7 @@ struct ComparisonTests {
         #expect(comparison.text.contains("0 better, 40 worse"))
     }
 
-    @Test("Only what was made slower is said to be, and the other way round it is better")
+    @Test("Only the slowed cases are reported as slower, and they are reported as faster when the runs are swapped")
     func part() {
         let (before, now) = (Self.results(seed: 1), Self.results(seed: 2, factor: 1.5, of: "get-1"))
         let slowed = now.figures.map(\.name).filter { $0.hasPrefix("get-1") }
@@ -62,7 +64,7 @@ struct ComparisonTests {
         #expect(better.allSatisfy { $0.verdict == .faster })
     }
 
-    @Test("A slower disk excuses slower writes and no slower reads")
+    @Test("On a machine with a slower disk, slower reads are reported but slower writes are not")
     func machine() {
         let now = Self.results(seed: 2, factor: 1.4, disk: 180)
         let changed = Comparison(before: Self.results(seed: 1), now: now).changed
@@ -70,7 +72,7 @@ struct ComparisonTests {
         #expect(changed.allSatisfy { $0.name.hasPrefix("get-") })
     }
 
-    @Test("With a single repetition a quarter is no change, a half is")
+    @Test("With a single repetition, a slowdown by a quarter counts as noise and a slowdown by half is reported")
     func single() {
         func compare(_ factor: Double) -> Int {
             Comparison(
@@ -82,7 +84,7 @@ struct ComparisonTests {
         #expect(compare(1.6) == 40)
     }
 
-    @Test("Repetitions that overlap are no change, however far the medians are apart")
+    @Test("A case whose repetitions overlap in the two runs is unchanged, however far apart the medians are")
     func overlap() {
         var (before, now) = (Self.results(seed: 1), Self.results(seed: 2))
         before.figures[1].values = [100, 200, 210]
@@ -90,7 +92,7 @@ struct ComparisonTests {
         #expect(Comparison(before: before, now: now).changed.isEmpty)
     }
 
-    @Test("A case in which operations failed is not compared, and neither is one that is not there")
+    @Test("A case that had failed operations, or is absent from one run, is listed as missing and not compared")
     func failed() {
         var (before, now) = (Self.results(seed: 1), Self.results(seed: 2))
         now.figures[3].problems = ["1 of 10 operations failed"]
@@ -101,7 +103,7 @@ struct ComparisonTests {
         #expect(comparison.missing == ["set-3 (conclave)", "set-39 (conclave)"])
     }
 
-    @Test("A build is compared with the one that ran beside it")
+    @Test("Two builds that were measured in the same run are compared with each other")
     func builds() throws {
         var results = Self.results(seed: 1, factor: 2, of: "set-39")
         #expect(Comparison(ofBuildsIn: results) == nil)

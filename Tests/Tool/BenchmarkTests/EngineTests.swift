@@ -45,7 +45,8 @@ struct EngineTests {
             address: address, server: nil, warmUpMilliseconds: 0, measuredMilliseconds: milliseconds, rate: rate)
     }
 
-    @Test("Operations that fail are counted by themselves and in no latency", arguments: [nil, 2_000])
+    @Test(
+        "Failed operations are counted separately, and are left out of the latency histogram", arguments: [nil, 2_000])
     func failures(rate: Double?) async throws {
         let measurement = try await withServer { address in
             var workload = HalfMissing()
@@ -62,7 +63,7 @@ struct EngineTests {
         #expect(measurement.values["failed"] == Double(bad))
     }
 
-    @Test("Where nothing fails nothing is said to")
+    @Test("A load without failed operations reports no failures")
     func success() async throws {
         let measurement = try await withServer { address in
             var workload = SetWorkload(connections: 2, depth: 4)
@@ -72,7 +73,7 @@ struct EngineTests {
         #expect(measurement.failures.text(of: measurement.histogram.count) == nil)
     }
 
-    @Test("At a fixed rate every request is sent and answered, whatever the server's speed")
+    @Test("At a fixed rate, every scheduled request is sent and answered")
     func rate() async throws {
         let measurement = try await withServer { address in
             var workload = SetWorkload(connections: 4, depth: 1)
@@ -82,7 +83,7 @@ struct EngineTests {
         #expect(measurement.failures.count == 0)
     }
 
-    @Test("Latency counts from the due time: a server that stalls is slow for everybody who came meanwhile")
+    @Test("Latency is measured from the due time, so a server stall counts against every request due during it")
     func dueTime() throws {
         // The request that is due after k milliseconds is answered no sooner than the last, due after 199.
         let server = try FakeServer(holdingBack: 200)
@@ -95,7 +96,7 @@ struct EngineTests {
         #expect(measurement.histogram.maximum >= 199_000_000)
     }
 
-    @Test("What is not answered in time after the end has failed")
+    @Test("Requests that are still unanswered after the timeout at the end of a run count as failed")
     func unanswered() throws {
         let server = try FakeServer(holdingBack: .max)
         defer { server.stop() }
@@ -109,7 +110,7 @@ struct EngineTests {
                 == "50 of 50 operations failed, the first with: no answer 100 ms after the end")
     }
 
-    @Test("A schedule names every due time once and none before it has come")
+    @Test("The load schedule yields each due time once, and never before that time has come")
     func schedule() {
         var schedule = Engine.Schedule(start: 1_000, rate: 1_000, warmUpMilliseconds: 1, measuredMilliseconds: 2)
         #expect(schedule.begin == 1_001_000)
@@ -128,14 +129,14 @@ struct EngineTests {
         #expect(schedule.due(by: 9_000_000) == nil)
     }
 
-    @Test("Nobody at the address is said to be nobody")
+    @Test("Opening a session at a port without a listener fails with an error that says so")
     func nobody() throws {
         let port = try ReservedPort()
         port.lend()
         #expect(throws: (any Error).self) { try Probe.openSession(at: .loopback(port: port.number)) }
     }
 
-    @Test("What load leaves is removed, also nodes with children")
+    @Test("Cleanup removes the nodes that a load has left, including subtrees, and keeps those of another run")
     func clearing() async throws {
         let left = try await withServer { address in
             var workload = SetWorkload(connections: 1, depth: 1)
@@ -155,7 +156,7 @@ struct EngineTests {
     }
 
     @Test(
-        "A lane speaks TLS, also with answers that are longer than its buffer",
+        "A load connection works over TLS, even with replies that are larger than its buffer",
         .enabled(if: (try? TLSContext(.init())) != nil, "there is no OpenSSL on this machine"))
     func tls() async throws {
         let folder = try TemporaryDirectory(prefix: "conclave-load")

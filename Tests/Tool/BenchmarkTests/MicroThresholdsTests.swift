@@ -17,7 +17,7 @@ struct MicroThresholdsTests {
         ]
     }
 
-    @Test("At the limit nothing fails, one instruction above it something does")
+    @Test("A micro benchmark passes at its instruction limit, and fails one instruction above it")
     func limit() throws {
         let thresholds = try Self.thresholds()
         #expect(thresholds.judge(Self.counts(get: 300), on: Self.platform) == .init())
@@ -25,14 +25,14 @@ struct MicroThresholdsTests {
         #expect(failures == ["get: 301.00 instructions, the limit is 300.00, 0% too many"])
     }
 
-    @Test("One allocation more fails, also on another platform, where instructions are not compared")
+    @Test("An extra allocation fails a micro benchmark even on another platform, where instructions are not compared")
     func allocations() throws {
         let judgement = try Self.thresholds().judge(Self.counts(get: 9_000, allocations: 2), on: "arm64-Linux")
         #expect(judgement.failures == ["get: 2.00 allocations, the limit is 1.00, 100% too many"])
         #expect(judgement.notes == ["the limits are for x86_64-Linux: instructions were not compared"])
     }
 
-    @Test("What cannot be counted is said and not compared")
+    @Test("Instruction and allocation counts that are unavailable produce a note, not a failure")
     func uncounted() throws {
         let judgement = try Self.thresholds().judge(
             Self.counts(get: nil, set: nil, allocations: nil), on: Self.platform)
@@ -44,7 +44,7 @@ struct MicroThresholdsTests {
             ])
     }
 
-    @Test("Cases without limits and limits without cases fail, the latter not where only a part was counted")
+    @Test("A benchmark without a limit fails, and so does a limit without a benchmark unless the run is partial")
     func strangers() throws {
         let thresholds = try Self.thresholds()
         let one = [MicroCounts(name: "new", instructions: 1, allocations: 0)]
@@ -55,14 +55,14 @@ struct MicroThresholdsTests {
         #expect(thresholds.judge(one, on: Self.platform, isPart: true).failures == ["new has no limit"])
     }
 
-    @Test("A count far below its limit is noted, for the limit has become worth nothing")
+    @Test("A count far below its limit produces a note that asks to lower the limit")
     func improved() throws {
         let judgement = try Self.thresholds().judge(Self.counts(get: 100), on: Self.platform)
         #expect(judgement.failures.isEmpty)
         #expect(judgement.notes == ["get: 100.00 instructions, far below the limit of 300.00: lower it"])
     }
 
-    @Test("Limits written are limits read, a little above the counts")
+    @Test("Generated limits lie slightly above the measured counts, and survive a round trip through their file format")
     func roundTrip() throws {
         let made = MicroThresholds(platform: Self.platform, counts: Self.counts())
         #expect(try MicroThresholds(made.text) == made)
@@ -71,7 +71,7 @@ struct MicroThresholdsTests {
     }
 
     @Test(
-        "Broken files are refused",
+        "A limits file without a platform, or with a malformed or duplicate line, is refused",
         arguments: [
             "get 1 2\n", "platform x\nget 1\n", "platform x\nget 1 2\nget 1 2\n", "platform x\nget one 2\n",
         ])
@@ -79,7 +79,7 @@ struct MicroThresholdsTests {
         #expect(throws: LoadError.self) { try MicroThresholds(text) }
     }
 
-    @Test("The sum of a callgrind file is found in either form")
+    @Test("The instruction count is read from the totals line or the summary line of a callgrind file")
     func callgrind() {
         #expect(CallgrindOutput.instructions(in: "events: Ir\nfn=(1)\n12 40\ntotals: 4711\n") == 4_711)
         #expect(CallgrindOutput.instructions(in: "summary: 12 13\n") == 12)

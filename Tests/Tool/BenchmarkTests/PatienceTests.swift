@@ -4,7 +4,7 @@ import ConclaveSystem
 import Testing
 
 struct PatienceTests {
-    @Test("A wait that ends early is not taken for a server's silence")
+    @Test("A poller that is woken early without events still waits for its full timeout")
     func early() throws {
         var poller = try SystemPoller()
         defer { poller.close() }

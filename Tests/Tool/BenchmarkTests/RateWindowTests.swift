@@ -16,7 +16,7 @@ struct RateWindowTests {
         return window.outcome
     }
 
-    @Test("The first second does not count")
+    @Test("Completions in the first second are warm-up, and do not count towards the rate")
     func warmUp() {
         let found = outcome(contenders: 1, completions: [500, 1_000, 1_500, 2_000, 2_500])
         #expect(found?.counts == [2])
@@ -24,7 +24,7 @@ struct RateWindowTests {
         #expect(found?.metered == 1_000)
     }
 
-    @Test("A turn that takes longer than the measured time is waited for, and counted whole")
+    @Test("The measuring window is extended until every contender has completed its turn in a long round")
     func longTurns() {
         let bursts = [3_000, 3_001, 3_002, 6_000, 6_001, 6_002]
         #expect(outcome(contenders: 3, completions: bursts.dropLast()) == nil)
@@ -33,7 +33,7 @@ struct RateWindowTests {
         #expect(found?.length == .seconds(3))
     }
 
-    @Test("A turn that does not end is waited for ten seconds")
+    @Test("The measuring window waits at most ten more seconds for contenders that do not complete")
     func patience() {
         #expect(outcome(contenders: 3, completions: [12_000], looks: [10_999, 11_000, 21_999]) == nil)
         let found = outcome(contenders: 3, completions: [12_000], looks: [10_999, 11_000, 22_000])
@@ -41,7 +41,7 @@ struct RateWindowTests {
         #expect(found?.length == .seconds(11))
     }
 
-    @Test("Names are unique, and the suite has only rates and times")
+    @Test("Recipe benchmarks have unique names, and those in the suite measure only rates and times")
     func names() {
         let names = RecipeMeasurement.all.map(\.name)
         #expect(Set(names).count == names.count)

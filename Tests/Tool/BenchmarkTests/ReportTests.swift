@@ -4,7 +4,7 @@ import Testing
 
 @testable import conclave_bench
 
-@Suite("What a run tells")
+@Suite("The report of a benchmark run")
 struct ReportTests {
     private static func results(_ change: (inout [Figure]) -> Void = { _ in }) -> Results {
         var results = ComparisonTests.results(seed: 1)
@@ -12,7 +12,7 @@ struct ReportTests {
         return results
     }
 
-    @Test("A run with errors says so: in the table, at the top of the report, and in which case")
+    @Test("Failed operations are reported with their case in the text table and in the HTML report")
     func problems() {
         let results = Self.results { $0[3].problems = ["7 of 900 operations failed, the first with: error -4 <&>"] }
         let table = ResultText.table(results)
@@ -22,13 +22,13 @@ struct ReportTests {
         #expect(html.contains("set-3 at Conclave: 7 of 900 operations failed, the first with: error -4 &lt;&amp;>"))
     }
 
-    @Test("A run without errors does not speak of them")
+    @Test("The table and the report of a run without failed operations mention no failures")
     func sound() {
         #expect(!ResultText.table(Self.results()).contains("failed"))
         #expect(!Report(Self.results()).html.contains("Not everything went well"))
     }
 
-    @Test("The report says where the generator took more than half of what the servers took")
+    @Test("The report lists the cases in which the load generator used more than half as much CPU as the servers")
     func generator() throws {
         let results = Self.results { figures in
             for (index, share) in [0.1, 0.8, 0.5].enumerated() {
@@ -45,7 +45,7 @@ struct ReportTests {
         #expect(GeneratorShare(Self.results()) == nil)
     }
 
-    @Test("What has changed stands in the report")
+    @Test("The HTML report lists the cases that have changed since the earlier run")
     func comparison() {
         let now = ComparisonTests.results(seed: 2, factor: 1.5)
         let html = Report(now, Comparison(before: Self.results(), now: now)).html
@@ -53,7 +53,7 @@ struct ReportTests {
         #expect(html.contains("<li class='worse'>worse: set-1 (conclave)"))
     }
 
-    @Test("Charts are drawn for rates, shapes, failures and recipes, each moment marked")
+    @Test("The HTML report has charts for arrival rates, value sizes and recipes, and marks a failure and its end")
     func charts() {
         let results = Self.results { figures in
             func add(_ name: String, _ section: String, _ value: Double, _ details: [String: [Double]] = [:]) {
@@ -85,7 +85,7 @@ struct ReportTests {
         #expect(html.contains(">stands still</text>") && html.contains(">goes on</text>"))
     }
 
-    @Test("Results written are results read, and those of older versions still are")
+    @Test("Results survive a round trip through their file, older files are still read, and invalid ones are refused")
     func roundTrip() throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "benchmark-tests-\(UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -98,7 +98,7 @@ struct ReportTests {
         #expect(throws: LoadError.self) { try Results.read(path + "-missing") }
     }
 
-    @Test("Space that a log has reserved and not used does not count", arguments: [0, 1, 3_000_000])
+    @Test("The measured log volume leaves out preallocated space and snapshots", arguments: [0, 1, 3_000_000])
     func logVolume(used: Int) throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "benchmark-tests-\(UUID())").path
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)

@@ -3,7 +3,9 @@ import Testing
 
 @Suite("The plan of the soak's calls")
 struct SoakPlanTests {
-    @Test("Every recipe gets every kind of call on every client, whatever the number of recipes", arguments: [1, 4, 9])
+    @Test(
+        "The soak test makes every kind of call for every recipe on every client, whatever the number of recipes",
+        arguments: [1, 4, 9])
     func combinations(recipes: Int) {
         let plans = Set((0..<recipes * 4 * 288).map { SoakPlan(call: $0, recipes: recipes, clients: 4) })
         let limits = Set(plans.map(\.limits))

@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(
-        "A common mistake is answered with the next step",
+        "A common command-line mistake fails with a message that says how to correct it",
         arguments: [
             (["server", "/"], "did you mean --data-dir /?"),
             (["inspect", "/a", "--server", "http://127.0.0.1:1"], "as HOST:PORT, not as a URL"),
@@ -34,7 +34,7 @@ import Testing
         #expect(result.status != 0 && result.errors.contains(advice), "\(result.errors)")
     }
 
-    @Test("Credentials of an unknown scheme are answered with the expected forms, and are not shown")
+    @Test("Credentials with an unknown scheme are refused with the expected forms, and the password is not printed")
     func unknownScheme() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -44,7 +44,7 @@ import Testing
         }
     }
 
-    @Test("A holder that ignores a revocation request is shown by its session")
+    @Test("`inspect` shows a holder that ignores a revocation by its session, and marks it as asked to release")
     func ignoredRevocation() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test("The help of elect lists no status for revocation, which elections refuse")
+    @Test("The help of `elect` does not mention revocation, which elections do not support")
     func electStatuses() async {
         #expect(await !ToolFixture().run("elect", "--help").output.contains("revocation"))
     }

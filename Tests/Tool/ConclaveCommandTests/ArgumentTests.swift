@@ -25,7 +25,7 @@ struct ArgumentTests {
         }
     }
 
-    @Test("An optional value is taken unless the line ends or another option follows")
+    @Test("An option with an optional value takes the next word, unless there is none or it is another option")
     func optionalValue() throws {
         let planted = OptionSpecification("--planted", value: "NAME", isValueOptional: true, help: "")
         let parser = ArgumentParser(CommandSpecification("simulate", summary: "", usage: "", options: [planted]))
@@ -35,7 +35,7 @@ struct ArgumentTests {
         #expect(try parser.parse([]).text(planted) == nil)
     }
 
-    @Test("Options stand anywhere, with a blank or an equals sign")
+    @Test("The parser accepts options in any position, with the value after a space or an equals sign")
     func options() throws {
         for words in [
             ["--timeout", "5s", "/a", "--json"], ["/a", "-t=5s", "--json"], ["--json", "-t", "5s", "--", "/a"],
@@ -48,20 +48,20 @@ struct ArgumentTests {
         #expect(repeated.texts(auth) == ["a", "b=c"])
     }
 
-    @Test("Numbers and a lone dash are arguments, options behind -- are too")
+    @Test("A negative number, a lone dash and any word after -- are parsed as positional arguments")
     func dashes() throws {
         #expect(try ArgumentParser(command(.mixed)).parse(["-1"]).positional == ["-1"])
         #expect(try ArgumentParser(command(.mixed)).parse(["-"]).positional == ["-"])
         #expect(try ArgumentParser(command(.mixed)).parse(["--", "--json"]).positional == ["--json"])
     }
 
-    @Test("The first argument ends the options where a language of its own begins")
+    @Test("For a command whose options come first, all words from the first argument on are positional")
     func optionsFirst() throws {
         let parsed = try ArgumentParser(command(.optionsFirst, 0...9)).parse(["--json", "get", "-s", "--timeout"])
         #expect(parsed.has(json) && parsed.positional == ["get", "-s", "--timeout"])
     }
 
-    @Test("The command to run stands behind --")
+    @Test("The words after -- are the command to run, and a missing command or a missing -- is an error")
     func runsCommand() throws {
         let parsed = try ArgumentParser(command(.runsCommand)).parse(["/a", "--json", "--", "ls", "--json", "--"])
         #expect(parsed.positional == ["/a"] && parsed.command == ["ls", "--json", "--"])
@@ -70,7 +70,7 @@ struct ArgumentTests {
         #expect(message(.runsCommand, ["/a", "ls"])?.contains("write -- before") == true)
     }
 
-    @Test("What is wrong is said, with what was probably meant")
+    @Test("An unknown, repeated or incomplete option, or a wrong number of arguments, gets a specific error message")
     func mistakes() {
         #expect(message(.mixed, ["/a", "--timout", "5"]) == "unknown option --timout; did you mean --timeout?")
         #expect(message(.mixed, ["/a", "-x"]) == "unknown option -x")
@@ -81,7 +81,7 @@ struct ArgumentTests {
         #expect(message(.mixed, ["/a", "/b"]) == "unexpected argument \"/b\"; expected: PATH")
     }
 
-    @Test("Whoever asks for help gets it, whatever else is there")
+    @Test("--help is accepted despite wrong arguments, and the help shows the usage, options and exit statuses")
     func help() throws {
         #expect(try ArgumentParser(command(.mixed)).parse(["--help"]).has(.help))
         #expect(try ArgumentParser(command(.mixed)).parse(["a", "b", "-h", "--nonsense"]).has(.help))
@@ -91,7 +91,7 @@ struct ArgumentTests {
         #expect(text.contains("2  invalid command line"))
     }
 
-    @Test("The help says once what a status means, in the words of the command if it has some")
+    @Test("The help lists each exit status once, and a command's own description replaces the default one")
     func statuses() {
         let command = CommandSpecification(
             "test", summary: "tests", usage: "", statuses: [(ExitCode.failed, "it is damaged"), (7, "seven")])
@@ -113,7 +113,7 @@ struct ArgumentTests {
             rejectsUnusedOptions: rejectsUnusedOptions)
     }
 
-    @Test("An action has its own arguments and options")
+    @Test("The parser checks the arguments and options of each action, and suggests a match for a mistyped action")
     func actions() throws {
         func message(_ words: [String], rejectsUnusedOptions: Bool = true) -> String? {
             do {
@@ -136,7 +136,7 @@ struct ArgumentTests {
         #expect(message(["run", "/a", "ls", "--wait"], rejectsUnusedOptions: false) == nil)
     }
 
-    @Test("Values are checked")
+    @Test("An option value that is not a duration, or is an integer out of range, is a usage error")
     func values() throws {
         let parsed = try ArgumentParser(command(.mixed)).parse(["/a", "--timeout", "soon", "--auth", "12"])
         #expect(throws: UsageError.self) { try parsed.duration(timeout) }
@@ -147,7 +147,7 @@ struct ArgumentTests {
     }
 
     @Test(
-        "Times have units",
+        "A duration is parsed with one unit, with several units, or as seconds if it has no unit",
         arguments: [
             ("500ms", Duration.milliseconds(500)), ("5s", .seconds(5)), ("5", .seconds(5)),
             ("1.5s", .milliseconds(1500)),
@@ -157,7 +157,7 @@ struct ArgumentTests {
     func durations(text: String, expected: Duration) { #expect(WrittenDuration.parse(text) == expected) }
 
     @Test(
-        "What is no time is refused",
+        "A malformed, negative or overflowing duration is refused",
         arguments: [
             "", "s", "-1", "1w", "1e3", "nan", "1 s", "99999999999999999999", ".", "1..2", "30s1m", "1m1m", "1m30", "m",
             "1m s",

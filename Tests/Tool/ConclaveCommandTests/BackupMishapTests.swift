@@ -75,12 +75,12 @@ private struct Scene {
     }
 }
 
-@Suite("Backups and restores at a bad moment", .live)
+@Suite("Backup and restore over the network, and with unusual folders", .live)
 struct BackupMishapTests {
     private var files: FileManager { .default }
 
     @Test(
-        "The super user takes a backup over the network, in steps, of a single server and of a member",
+        "The super user can take an incremental backup of a standalone server or a member through the admin port",
         arguments: [false, true])
     func network(isMember: Bool) async throws {
         try await Scene.with { scene in
@@ -98,7 +98,7 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("A backup over the network that is refused says why, and makes no folder")
+    @Test("A refused network backup gives the reason, does not print the password, and creates no folder")
     func refusals() async throws {
         try await Scene.with("admin.snapshot.enabled=false") { scene in
             let cases = [
@@ -119,7 +119,7 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("A backup that follows a single server goes on confirming when that becomes a member")
+    @Test("`backup --follow` keeps confirming transactions after a standalone server becomes an ensemble member")
     func growing() async throws {
         try await Scene.with { scene in
             let follower = ToolFixture()
@@ -136,7 +136,7 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("The status fails for a backup that is too old, has nothing confirmed, or is none")
+    @Test("`backup --status` fails if the backup is too old, has no confirmed transaction, or does not exist")
     func status() async throws {
         try await Scene.with(hasOneEpoch: true) { scene in
             func check(_ limit: String, _ path: String = scene.backup) async -> Int32 {
@@ -156,7 +156,7 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("A backup that cannot be written is restored on request, and the next restore is told how to stay above")
+    @Test("An unwritable backup needs `restore --read-only`, which prints options that raise the next restore's tokens")
     func readOnly() async throws {
         try await Scene.with { scene in
             #expect(await scene.tool.run("backup", scene.file, scene.backup).errors == "")
@@ -181,7 +181,7 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("A version-2 that is a link stays one, and a restore that cannot work uses up no numbers")
+    @Test("`restore` writes through a symlinked version-2 folder, and a failed restore uses up no epochs")
     func linked() async throws {
         try await Scene.with { scene in
             #expect(await scene.tool.run("backup", scene.file, scene.backup).errors == "")
@@ -207,7 +207,9 @@ struct BackupMishapTests {
         }
     }
 
-    @Test("What root writes belongs to the owner of the folder, or root is told", .enabled(if: geteuid() == 0))
+    @Test(
+        "Files that root backs up or restores belong to the folder's owner, and for a new folder chown is advised",
+        .enabled(if: geteuid() == 0))
     func owners() async throws {
         try await Scene.with { scene in
             let new = scene.folder + "/new"

@@ -26,7 +26,7 @@ struct BackupToolTests {
         ]
     }
 
-    @Test("Data goes back; tokens and ids go on above those after the backup and those of an earlier restore")
+    @Test("A restore rolls data back, but new tokens and ids exceed all earlier ones, even those of a previous restore")
     func twice() async throws {
         let (folder, tool) = (try TemporaryDirectory(prefix: "conclave"), ToolFixture())
         defer { folder.remove() }
@@ -68,7 +68,7 @@ struct BackupToolTests {
         }
     }
 
-    @Test("Moments are zxids, ages, and times with or without a zone")
+    @Test("A restore point is parsed from a zxid, an age or a timestamp, and an invalid or ambiguous one is refused")
     func moments() {
         func read(_ text: String, local: (Int64) -> String = DateText.precise) -> String? {
             (try? RestorePointText.parse(text, now: WallTime(milliseconds: 100_000), local: local)).map { "\($0)" }

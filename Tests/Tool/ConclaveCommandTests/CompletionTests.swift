@@ -5,7 +5,7 @@ import TestLanes
 import Testing
 
 /// The scripts for the Tab key, run by the shells for which they are made.
-@Suite("Completion by shells", .aside)
+@Suite("Tab completion scripts for bash, zsh and fish", .aside)
 struct CompletionTests {
     /// A shell that is installed, with what makes it say what a script offers for lines that it reads.
     struct Shell: CustomTestStringConvertible {
@@ -108,7 +108,9 @@ struct CompletionTests {
 
     private let commands = Tool.commands.map { $0.specification }
 
-    @Test("What fits is offered: commands, actions, options of the action, values", arguments: Shell.installed)
+    @Test(
+        "Tab completion offers the commands, actions, options and values that fit the typed words",
+        arguments: Shell.installed)
     func offers(_ shell: Shell) async throws {
         let expected: [(line: String, offers: [String])] = [
             ("lo", ["lock", "log"]), ("help com", ["commands", "completion"]), ("queue ta", ["take"]),
@@ -128,7 +130,8 @@ struct CompletionTests {
         for (found, expected) in zip(found, expected) { #expect(found == expected.offers, "\(expected.line)") }
     }
 
-    @Test("Behind -- stands a command where one is run, and nowhere else", arguments: Shell.installed)
+    @Test(
+        "Tab completion offers program names after -- only for commands that run a program", arguments: Shell.installed)
     func commandsToRun(_ shell: Shell) async throws {
         let lines = [
             ["lock", "/a", "--", "tru"], ["queue", "consume", "/q", "--", "tru"], ["queue", "put", "/q", "--", "tru"],
@@ -137,7 +140,9 @@ struct CompletionTests {
         #expect(found.map { $0.contains("true") } == [true, true, false])
     }
 
-    @Test("Whatever a table contains is text to the shell", arguments: Shell.installed)
+    @Test(
+        "Tab completion offers words with shell metacharacters literally, without expanding them",
+        arguments: Shell.installed)
     func quoting(_ shell: Shell) async throws {
         let words = [
             "$(touch a)", "it's", "`touch b`", "$HOME", "back\\slash", "\"two\"", "*", "a;touch c", "(x)", "co:lon",
@@ -153,7 +158,7 @@ struct CompletionTests {
         #expect(found == [words.sorted(), words.sorted(), ["it's"]])
     }
 
-    @Test("The tool prints the script of each shell, and names them if it is asked for another")
+    @Test("`completion` prints the script for each supported shell, and lists those shells if given another")
     func tool() async {
         let tool = ToolFixture()
         for shell in CompletionScript.shells {
@@ -164,7 +169,7 @@ struct CompletionTests {
         #expect(other.status == 2 && other.errors.contains("bash, zsh, fish"))
     }
 
-    @Test("Every option for some actions names actions that exist")
+    @Test("Every option that is restricted to some actions names only actions that its command has")
     func actions() {
         for command in commands {
             let names = Set(command.actions.map(\.name))

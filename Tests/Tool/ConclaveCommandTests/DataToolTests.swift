@@ -38,7 +38,7 @@ final class DataToolTests {
             filePath: folder.path + subfolder + "/" + (try #require(names.filter { $0.hasPrefix("log.") }.min())))
     }
 
-    @Test("It shows a running server's directory, and records a decision there only when told to")
+    @Test("`data` shows a running server's directory, and records a decision there only with --while-running")
     func running() async throws {
         try await serve(folder.path) { client in
             _ = try await client.create("/a")
@@ -54,7 +54,7 @@ final class DataToolTests {
         #expect(try await serve(folder.path) == ["a"])
     }
 
-    @Test("A copy that is given up is set aside, once")
+    @Test("After `data give-up`, the next start sets the old data aside, and later starts keep the new data")
     func giveUp() async throws {
         try await serve(folder.path) { _ = try await $0.create("/old") }
         #expect(await tool.run("data", "give-up", folder.path).status == 0)
@@ -63,7 +63,7 @@ final class DataToolTests {
         #expect(throws: Never.self) { try self.firstLog(in: "/version-2/conclave.replaced/1") }
     }
 
-    @Test("A standalone server with a corrupt log starts after the loss is accepted, with the writes before the damage")
+    @Test("After `data accept-loss`, a standalone server with a corrupt log starts with the writes before the damage")
     func acceptLoss() async throws {
         try await serve(folder.path) { for name in ["/kept", "/spoilt", "/later"] { _ = try await $0.create(name) } }
         let log = try firstLog(in: "/version-2")
@@ -78,7 +78,7 @@ final class DataToolTests {
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/conclave.accept-loss"))
     }
 
-    @Test("A member starts as a standalone server only after the decision to continue alone")
+    @Test("An ensemble member starts as a standalone server only after `data continue-alone`")
     func continueAlone() async throws {
         try await withQuorum(servers: 2, dataDirectory: folder.path) { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString)
@@ -93,7 +93,7 @@ final class DataToolTests {
         #expect(await tool.run("data", "show", member).output.contains(/replaces +[0-9a-f]{16}/))
     }
 
-    @Test("Recover asks which counters give out ids, and the server then advances those and the tokens")
+    @Test("`data recover` asks which counters issue ids, and the next start advances those counters and the epoch")
     func recover() async throws {
         var token = Zxid.zero
         try await serve(folder.path) { client in
@@ -114,7 +114,7 @@ final class DataToolTests {
         }
     }
 
-    @Test("A backup goes on across a recovery and refuses an emptied server, and a restore refuses a pending decision")
+    @Test("A backup continues after `data recover` but refuses an emptied server; a pending decision blocks a restore")
     func backup() async throws {
         let (data, backup) = (folder.path + "/data", folder.path + "/backup")
         try await serve(data) { _ = try await $0.create("/a") }
@@ -132,7 +132,7 @@ final class DataToolTests {
     }
 
     #if os(Linux)
-    @Test("A decision is refused while a server that takes no lock has a log open for writing")
+    @Test("`data give-up` is refused while a server that takes no directory lock has a log open for writing")
     func foreignServer() async throws {
         try await serve(folder.path) { _ = try await $0.create("/a") }
         let log = try FileHandle(forWritingTo: try firstLog(in: "/version-2"))
@@ -141,7 +141,9 @@ final class DataToolTests {
     }
     #endif
 
-    @Test("A path that is no data directory is refused by name, and nothing is written", arguments: ["", "/missing"])
+    @Test(
+        "`data give-up` refuses a path that is not a data directory, names the path, and writes nothing",
+        arguments: ["", "/missing"])
     func wrongPath(suffix: String) async throws {
         let result = await tool.run("data", "give-up", folder.path + suffix)
         #expect(result.status == 1 && result.errors.contains(folder.path))

@@ -8,7 +8,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("The session of a tool that is killed, with real processes", .live, .runs(.conclave), .enabled(if: isLinux))
+@Suite("A killed tool or job guard, with real processes", .live, .runs(.conclave), .enabled(if: isLinux))
 struct DeadToolTests {
     /// A tool whose job runs. Its session takes 40 s to expire.
     private struct Holder {
@@ -55,7 +55,7 @@ struct DeadToolTests {
     }
 
     @Test(
-        "Every command's guard closes the session",
+        "When the tool is killed, the job guard closes its session, for every command that runs a job",
         arguments: [
             ["lock", "/h"], ["elect", "/h"], ["elect", "/h", "--repeat"], ["semaphore", "/h", "--limit", "1"],
             ["once", "/h"], ["schedule", "@every 10ms", "/h"], ["queue", "consume", "/h"],
@@ -73,7 +73,7 @@ struct DeadToolTests {
         }
     }
 
-    @Test("The session stays while a program of the job works")
+    @Test("A killed tool's session stays open until the last process of its job has exited")
     func leftover() async throws {
         try await withServer { server in
             let (started, asked, finished) = (StartMark(), StartMark(), StartMark())
@@ -91,7 +91,7 @@ struct DeadToolTests {
         }
     }
 
-    @Test("A stopped tool keeps its session although its job has ended, until it is killed")
+    @Test("A suspended tool keeps its session after its job has ended, and loses it only when it is killed")
     func stopped() async throws {
         try await withServer { server in
             let mark = StartMark()
@@ -110,7 +110,7 @@ struct DeadToolTests {
         }
     }
 
-    @Test("A daemon that the job has started leaves the session to its timeout")
+    @Test("The guard of a killed tool leaves the session open if the job has started a daemon")
     func daemon() async throws {
         try await withServer { server in
             let mark = StartMark()
@@ -124,7 +124,9 @@ struct DeadToolTests {
         }
     }
 
-    @Test("A lock delay and --at-least still keep the next one out", arguments: ["--lock-delay", "--at-least"])
+    @Test(
+        "After the tool is killed, --lock-delay and --at-least still keep the next client from taking the lock",
+        arguments: ["--lock-delay", "--at-least"])
     func keptOut(option: String) async throws {
         try await withServer { server in
             try await Holder(server, ["lock", "/h", option, "1h"]).kill()
@@ -135,7 +137,7 @@ struct DeadToolTests {
     }
 
     @Test(
-        "If only the guard is killed, the whole job is over before anything is released",
+        "If only the guard is killed, the tool kills the job, except for daemons, before it releases anything",
         arguments: [["lock", "/h"], ["elect", "/h"], ["semaphore", "/h", "--limit", "1"], ["once", "/h"]])
     func killedGuard(words: [String]) async throws {
         try await withServer { server in
@@ -156,7 +158,9 @@ struct DeadToolTests {
         }
     }
 
-    @Test("The command ends although neither the tool nor its guard can react", arguments: [SIGKILL, SIGSTOP])
+    @Test(
+        "The command is terminated when the tool is killed while its guard is dead or suspended",
+        arguments: [SIGKILL, SIGSTOP])
     func lastResort(signalToGuard: Int32) async throws {
         try await withServer { server in
             let mark = StartMark()
@@ -171,7 +175,7 @@ struct DeadToolTests {
         }
     }
 
-    @Test("The guard ends although no server answers")
+    @Test("The guard of a killed tool exits even if no server is reachable")
     func noServer() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let holder = try await Holder(server, ["lock", "/h"])

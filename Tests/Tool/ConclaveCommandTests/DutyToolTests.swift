@@ -6,9 +6,9 @@ import TestLanes
 import Testing
 
 /// `schedule` and `agree` against a server, as scripts see them.
-@Suite("Tools for schedules and agreements, end to end", .live, .runs(.conclave))
+@Suite("conclave schedule and agree", .live, .runs(.conclave))
 struct DutyToolTests {
-    @Test("A schedule goes on after a failure; a signal interrupts the run and ends the tool; inspect shows both")
+    @Test("`schedule` continues after a failed run and ends on SIGTERM, and `inspect` lists both runs")
     func schedule() async throws {
         try await withServer { server in
             let (tool, mark) = (ToolFixture(server: server.connectString), StartMark())
@@ -31,7 +31,7 @@ struct DutyToolTests {
         }
     }
 
-    @Test("Scripts commit or abort together, and the status says which")
+    @Test("`agree propose` commits if the participant's script prepares, and aborts with status 7 if it fails")
     func agree() async throws {
         try await withServer { server in
             let (tool, party) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))
@@ -53,7 +53,7 @@ struct DutyToolTests {
     }
 
     @Test(
-        "Mistakes are told at the start, not at the first due time",
+        "`schedule` and `agree` report invalid arguments or an unrunnable command at once, without a server",
         arguments: [
             ("schedule|0|3|a|b|c|/j|--|true", 2, "in quotes"),
             ("schedule|0 25 * * *|/j|--|true", 2, "hour"), ("schedule|/j|@daily|--|true", 2, "before PATH"),

@@ -8,9 +8,9 @@ import Testing
 import ToolFixtures
 
 /// Queues and barriers on the command line.
-@Suite("Tools: queues and barriers", .live, .runs(.conclave))
+@Suite("conclave queue and barrier", .live, .runs(.conclave))
 struct GatheringToolTests {
-    @Test("Items are put, listed, counted and taken")
+    @Test("`queue` puts, lists, counts and takes items in order, and exits with 4 if the queue is empty or full")
     func queue() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -31,7 +31,7 @@ struct GatheringToolTests {
         }
     }
 
-    @Test("Priorities and delays")
+    @Test("`queue take` returns priority items in priority order, and delayed items only when they are due")
     func forms() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -46,7 +46,7 @@ struct GatheringToolTests {
         }
     }
 
-    @Test("Consumers and followers of values go on after an outage that is longer than their sessions")
+    @Test("`queue consume` and `config watch` resume after an outage that outlasts their sessions")
     func outage() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-test")
         defer { directory.remove() }
@@ -78,7 +78,7 @@ struct GatheringToolTests {
         await second.stop()
     }
 
-    @Test("A command is run for each item; what fails is tried again, at last it is a dead letter")
+    @Test("`queue consume` retries a failed item, then makes it a dead letter, which `queue retry` puts back")
     func consume() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -97,7 +97,7 @@ struct GatheringToolTests {
         }
     }
 
-    @Test("A signal while a command runs is the last: the item goes back, no other is begun")
+    @Test("SIGTERM during an item's command ends `queue consume`, and returns the item without counting an attempt")
     func interrupted() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -112,7 +112,7 @@ struct GatheringToolTests {
         }
     }
 
-    @Test("Mistakes are told")
+    @Test("`queue` and `barrier` refuse invalid arguments with status 2 and a specific message")
     func mistakes() async {
         let tool = ToolFixture()
         for (words, message) in [
@@ -133,7 +133,7 @@ struct GatheringToolTests {
         }
     }
 
-    @Test("Gates, meetings, double barriers and latches")
+    @Test("`barrier` blocks and releases its callers at gates, count barriers, double barriers and latches")
     func barriers() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)

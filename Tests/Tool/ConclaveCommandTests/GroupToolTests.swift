@@ -9,7 +9,7 @@ import Testing
 import ToolFixtures
 
 /// `members`, `progress` and `commands` against a server, as scripts see them.
-@Suite("Tools for groups, end to end", .live)
+@Suite("conclave members, progress and commands", .live)
 struct GroupToolTests {
     /// Waits until a tool that runs has written so many lines.
     static func lines(_ tool: ToolFixture, _ count: Int) async throws -> [String] {
@@ -17,7 +17,7 @@ struct GroupToolTests {
         return tool.output.text.split(separator: "\n").map(String.init)
     }
 
-    @Test("Members join until they are asked to end; list, watch and health see them")
+    @Test("`members join` keeps a member in the group until SIGTERM, and `list`, `watch` and `health` report it")
     func members() async throws {
         try await withServer { server throws in
             let tool = ToolFixture(server: server.connectString)
@@ -44,7 +44,7 @@ struct GroupToolTests {
         }
     }
 
-    @Test("Progress is shown with totals, also of finished workers, and cleared")
+    @Test("`progress` shows totals that include finished workers, and `progress clear` removes those workers")
     func progress() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -64,7 +64,7 @@ struct GroupToolTests {
         }
     }
 
-    @Test("Commands are published, followed, acknowledged, shown and removed")
+    @Test("`commands` delivers published commands to a follower, tracks acknowledgements, and removes old commands")
     func commands() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -97,7 +97,7 @@ struct GroupToolTests {
     }
 
     @Test(
-        "Mistakes are told before anything is connected",
+        "`members`, `progress` and `commands` refuse invalid arguments with status 2 before they connect",
         arguments: [
             (["members", "lsit", "/g"], "did you mean list?"),
             (["members", "join", "/g"], "too few arguments; expected: join PATH NAME"),

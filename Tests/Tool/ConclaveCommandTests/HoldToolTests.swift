@@ -7,9 +7,9 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Semaphores, revocation and lock-delay from the command line", .live, .runs(.conclave))
+@Suite("conclave lock, semaphore and revoke", .live, .runs(.conclave))
 struct HoldToolTests {
-    @Test("Revoke refuses an election, and leaves the leader's node untouched")
+    @Test("`revoke` refuses an election, and leaves the leader's node untouched")
     func revokeElection() async throws {
         try await withServer { server in
             try await withZooKeeperClient(connectedTo: server.connectString) { client in
@@ -21,7 +21,7 @@ struct HoldToolTests {
         }
     }
 
-    @Test("A command runs with a lease; who gets none is told how many are out")
+    @Test("`semaphore` runs its command under a lease, and reports how many leases are in use if none is free")
     func semaphore() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -51,7 +51,7 @@ struct HoldToolTests {
         }
     }
 
-    @Test("A limit in a node is made, changed and respected")
+    @Test("`semaphore --limit-node` creates the limit node, updates it with --set-limit, and refuses a malformed one")
     func limitNode() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -68,7 +68,7 @@ struct HoldToolTests {
         }
     }
 
-    @Test("A revocable command is stopped when somebody asks for its lock or lease, others go on")
+    @Test("`revoke` stops a command that holds a lock or lease with --revocable, and leaves other commands running")
     func revoked() async throws {
         try await withServer { server in
             for words in [["lock", "/l"], ["semaphore", "/s", "--limit", "1"]] {
@@ -91,7 +91,7 @@ struct HoldToolTests {
         }
     }
 
-    @Test("A lost lock with a delay keeps the next one waiting")
+    @Test("After a lock with --lock-delay is lost, `lock --try` fails while the delay lasts")
     func lockDelay() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -113,7 +113,7 @@ struct HoldToolTests {
         }
     }
 
-    @Test("The line of those who wait says for whom and how many are before them")
+    @Test("The status line of a lock waiter names the holder and the number of waiters ahead")
     func waitingLine() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSystem
 import Testing
 
-@Suite("A job ends within its hold window")
+@Suite("The deadlines that stop a job before its session can expire")
 struct JobDeadlineTests {
     private static let terminate: [JobMachine.Action] = [.signal(15), .signal(Signal.resume.rawValue)]
 
@@ -15,7 +15,7 @@ struct JobDeadlineTests {
     }
 
     @Test(
-        "The grace time is cut to what the window and the lock delay can spare",
+        "A job's grace period is shortened so that SIGKILL comes by the end of the hold window plus the lock delay",
         arguments: [
             // Confirming servers, grace, lock delay, SIGTERM, SIGKILL.
             (true, 5_000, 0, 7_500, 9_500), (true, 2_001, 0, 7_500, 9_500), (true, 1_999, 0, 7_501, 9_500),
@@ -29,7 +29,7 @@ struct JobDeadlineTests {
         #expect(deadlines == JobDeadlines(terminateAt: at(terminate), killAt: at(kill)))
     }
 
-    @Test("The guard keeps the deadlines without a word from the tool")
+    @Test("The guard sends SIGTERM and SIGKILL at their deadlines without any further message from the tool")
     func silent() {
         var machine = JobMachine(patienceMilliseconds: 3_000)
         tell(&machine, terminate: 7_500, kill: 9_500, now: 0)
@@ -40,7 +40,7 @@ struct JobDeadlineTests {
         #expect(machine.deadline == at(9_520) && machine.tick(now: at(9_520)) == [.scan])
     }
 
-    @Test("A server that answers at the last moment saves the job")
+    @Test("Deadlines that are extended just before SIGTERM is due keep the job running")
     func postponed() {
         var machine = JobMachine(patienceMilliseconds: 3_000)
         tell(&machine, terminate: 7_500, kill: 9_500, now: 0)
@@ -48,7 +48,7 @@ struct JobDeadlineTests {
         #expect(machine.tick(now: at(9_500)) == [] && machine.deadline == at(14_900))
     }
 
-    @Test("A job that is being stopped gets one SIGTERM, and its whole grace time if a server answers again")
+    @Test("A job that is being stopped gets one SIGTERM, and its full grace period if the deadlines are extended")
     func answeredLate() {
         var machine = JobMachine(patienceMilliseconds: 3_000)
         tell(&machine, terminate: 7_500, kill: 9_500, now: 0)
@@ -60,7 +60,7 @@ struct JobDeadlineTests {
     }
 
     @Test(
-        "The end of the window cuts short a revocation and the patience after the tool's death",
+        "The guard kills a job at the end of the hold window, even in the grace period of a stop or a dead tool",
         arguments: [false, true])
     func cutShort(isToolGone: Bool) {
         var machine = JobMachine(patienceMilliseconds: 3_000)
@@ -72,7 +72,7 @@ struct JobDeadlineTests {
         #expect(machine.deadline == at(9_500) && machine.tick(now: at(9_500)) == [.kill])
     }
 
-    @Test("A job that is over is not overdue")
+    @Test("The guard neither signals nor reports as overdue a job that has already ended at its deadline")
     func over() {
         var machine = JobMachine(patienceMilliseconds: 3_000)
         tell(&machine, terminate: 7_500, kill: 9_500, now: 0)
@@ -82,7 +82,7 @@ struct JobDeadlineTests {
     }
 
     @Test(
-        "Deadlines are understood on a machine that has been up for long",
+        "A deadline in a guard message is decoded correctly when the uptime in milliseconds overflows 32 bits",
         arguments: [1 << 31, 1 << 32, 1 << 40] as [Int64])
     func uptime(_ edge: Int64) {
         #expect(JobMessage.Time(at(edge + 5)).instant(near: at(edge - 5)) == at(edge + 5))

@@ -4,18 +4,18 @@ import ConclaveSystem
 import Testing
 
 /// The decisions of the guard as conversations.
-@Suite("When a job is over")
+@Suite("The job guard's state machine")
 struct JobMachineTests {
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
-    @Test("A forwarded SIGTERM also continues a job that is stopped")
+    @Test("The guard follows a forwarded SIGTERM with SIGCONT, so that a suspended job receives it")
     func forwardedTermination() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         let actions = machine.told(.signal(Signal.terminate.rawValue), now: Instant(nanoseconds: 0))
         #expect(actions == [.signal(Signal.terminate.rawValue), .signal(Signal.resume.rawValue)])
     }
 
-    @Test("A command without leftovers is over without a look at the others")
+    @Test("A job whose command exits without leftover processes is over without a scan of the process table")
     func alone() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         #expect(machine.deadline == .distantFuture)
@@ -26,7 +26,7 @@ struct JobMachineTests {
         #expect(machine.isOver && machine.allExited() == [])
     }
 
-    @Test("A job is over when its last program is, and a list of nobody is believed at the second look")
+    @Test("A job with leftover processes is over only after two consecutive scans find none")
     func leftovers() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         #expect(machine.commandEnded(.exited(0), now: at(0)) == [.report(.exited(0))])
@@ -47,7 +47,7 @@ struct JobMachineTests {
         #expect(machine.isOver)
     }
 
-    @Test("It looks less and less often, at least once a second")
+    @Test("The guard scans for leftover processes with exponential backoff, capped at one second")
     func pauses() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         _ = machine.commandEnded(.exited(0), now: at(0))
@@ -62,7 +62,7 @@ struct JobMachineTests {
         #expect(pauses == [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000, 1_000])
     }
 
-    @Test("Everybody gets the grace time, then everybody left is killed until nobody is")
+    @Test("A job that is told to stop gets SIGTERM, and after the grace period SIGKILL until no process is left")
     func stopped() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         #expect(machine.told(.signal(10), now: at(0)) == [.signal(10)])
@@ -84,7 +84,7 @@ struct JobMachineTests {
         #expect(machine.allExited() == [.report(.over)])
     }
 
-    @Test("Without its tool a job has as long as it was told at its start")
+    @Test("When the tool dies, the guard sends SIGTERM at once and SIGKILL after the grace period set at the start")
     func orphaned() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         #expect(machine.toolGone(now: at(0)) == [.signal(15), .signal(Signal.resume.rawValue)])
@@ -92,7 +92,7 @@ struct JobMachineTests {
         #expect(machine.tick(now: at(1_000)) == [.kill])
     }
 
-    @Test("A later order to stop does not give more time")
+    @Test("The tool's death does not postpone the kill deadline of a job that is already being stopped")
     func hurried() {
         var machine = JobMachine(patienceMilliseconds: 1_000)
         _ = machine.told(.stop(graceMilliseconds: 100), now: at(0))
@@ -100,7 +100,7 @@ struct JobMachineTests {
         #expect(machine.deadline == at(100))
     }
 
-    @Test("Messages survive the way, wherever it cuts them")
+    @Test("Messages between the tool and the guard are decoded byte by byte, and malformed ones are refused")
     func messages() {
         let all: [JobMessage] = [
             .signal(15), .stop(graceMilliseconds: .max), .started(4_711), .failed(2), .exited(255), .signalled(9),
@@ -119,8 +119,8 @@ struct JobMachineTests {
     }
 }
 
-/// Who belongs to a job, by lists of processes.
-@Suite("The programs of a job")
+/// Finds the members of a job in given process tables.
+@Suite("The process tree of a job")
 struct JobTreeTests {
     /// `id<parent group session`: a guard 10 in session 1, started by the tool 9 in group 9.
     private func process(
@@ -131,7 +131,7 @@ struct JobTreeTests {
 
     private func tree(_ processes: ProcessEntry...) -> JobTree { JobTree(processes, below: 10, session: 1) }
 
-    @Test("It has everything below its guard, orphans and other groups too, but no daemon and nobody else")
+    @Test("A job includes all live descendants of its guard, also orphans and other process groups, but no daemons")
     func members() {
         let tree = tree(
             process(1, 0, group: 1), process(9, 1, group: 9), process(10, 9, group: 10, "job-guard"),
@@ -146,13 +146,13 @@ struct JobTreeTests {
         #expect(Set(tree.recipients(outerGroup: 9, isLast: false)) == [-11, -12, -13])
     }
 
-    @Test("In the group of the tool programs are told one by one")
+    @Test("Job processes that share the tool's process group are signalled individually, not as a group")
     func shared() {
         let tree = tree(process(11, 10, group: 9), process(12, 11, group: 9), process(13, 12, group: 13))
         #expect(tree.recipients(outerGroup: 9, isLast: false) == [11, 12, -13])
     }
 
-    @Test("What another guard looks after hears signals from its own tool, and the last one from all")
+    @Test("The processes below a nested guard get only the final signal from the outer guard")
     func nested() {
         let tree = tree(
             process(11, 10, group: 11, "conclave"), process(12, 11, group: 12, "job-guard"), process(13, 12, group: 13))
@@ -161,7 +161,7 @@ struct JobTreeTests {
         #expect(tree.members.map(\.id) == [11, 12, 13])
     }
 
-    @Test("Lists of the system are read, whatever programs are called")
+    @Test("A /proc stat line is parsed even if the process name has parentheses, and a malformed line is refused")
     func entries() throws {
         let plain = ProcessEntry(stat: "4711 (sh) S 10 11 12 34816 4711 4194304 1")
         #expect(plain == ProcessEntry(id: 4_711, parent: 10, group: 11, session: 12, name: "sh"))

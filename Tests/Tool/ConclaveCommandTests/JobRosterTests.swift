@@ -3,7 +3,7 @@ import ConclaveSystem
 import Testing
 
 /// The tool is process 9 in group 9, its guard 10, the command 11.
-@Suite("Whom the guard of a job signals")
+@Suite("The processes that a job's guard signals and waits for")
 struct JobRosterTests {
     private func roster(sharesGroup: Bool, adoptsOrphans: Bool) -> JobRoster {
         JobRoster(command: 11, outerGroup: 9, sharesGroup: sharesGroup, adopter: adoptsOrphans ? (10, 1) : nil)
@@ -13,7 +13,7 @@ struct JobRosterTests {
         ProcessEntry(id: id, parent: parent, group: group, session: 1, name: "sh", startTime: since)
     }
 
-    @Test("With a table a job is the tree below its guard, and the command hears a signal once")
+    @Test("With a process table, the guard signals each process group below it once, and waits for orphans")
     func tree() {
         var roster = roster(sharesGroup: false, adoptsOrphans: true)
         let orphan = process(12, 10, group: 12)
@@ -25,7 +25,9 @@ struct JobRosterTests {
         #expect(roster.hasProcesses(among: []) { _ in true } == false)
     }
 
-    @Test("A command that no table shows is signalled and waited for", arguments: [false, true], [false, true])
+    @Test(
+        "A command that is missing from the process table is still signalled and waited for",
+        arguments: [false, true], [false, true])
     func hidden(sharesGroup: Bool, adoptsOrphans: Bool) {
         for table in [nil, [], [process(9, 1)]] {
             var roster = roster(sharesGroup: sharesGroup, adoptsOrphans: adoptsOrphans)
@@ -34,7 +36,9 @@ struct JobRosterTests {
         }
     }
 
-    @Test("Without a table a job is the command's group, also after the command", arguments: [false, true])
+    @Test(
+        "Without a process table, the guard signals and waits for the command's group, even after the command exits",
+        arguments: [false, true])
     func group(adoptsOrphans: Bool) {
         var roster = roster(sharesGroup: false, adoptsOrphans: adoptsOrphans)
         roster.commandEnded()
@@ -43,7 +47,7 @@ struct JobRosterTests {
         #expect(roster.hasProcesses(among: nil) { _ in false } == false)
     }
 
-    @Test("The number of a command that has ended is left alone, and so is the group of the tool")
+    @Test("The guard signals neither the reused process id of an exited command nor the tool's process group")
     func ended() {
         var roster = roster(sharesGroup: true, adoptsOrphans: false)
         roster.commandEnded()
@@ -53,9 +57,7 @@ struct JobRosterTests {
         }
     }
 
-    @Test(
-        "On a terminal without adoption, descendants that outlive SIGTERM get SIGKILL, and the rest of a pipeline nothing"
-    )
+    @Test("On a terminal, a guard that cannot adopt orphans kills the job's descendants but not the rest of a pipeline")
     func descendants() {
         var roster = roster(sharesGroup: true, adoptsOrphans: false)
         let others = [process(9, 1), process(8, 1), process(10, 9, group: 10)]
@@ -69,7 +71,7 @@ struct JobRosterTests {
         #expect(roster.hasProcesses(among: others) { _ in true } == false)
     }
 
-    @Test("There the job of a nested tool is left to its own guard")
+    @Test("On a terminal, a guard that cannot adopt orphans leaves a nested tool's job to the nested guard")
     func nested() {
         var roster = roster(sharesGroup: true, adoptsOrphans: false)
         let table = [process(11, 10), process(12, 11, group: 12), process(13, 12)]

@@ -23,7 +23,9 @@ struct JobToolTests {
         return try ChildProcess(starter + [tool] + words, environment: variables, ownGroup: true)
     }
 
-    @Test("If the tool is killed, all of its job ends, also what has a group of its own", .enabled(if: isLinux))
+    @Test(
+        "When the tool is killed, all processes of its job end, including those in other process groups",
+        .enabled(if: isLinux))
     func killed() async throws {
         try await withServer { server in
             let pipe = try Fifo()
@@ -61,7 +63,7 @@ struct JobToolTests {
     }
 
     @Test(
-        "Without a /proc of its own a job starts, and ends with its children when its lock is lost",
+        "Without a usable /proc, a job still starts, and ends with its children when its lock is lost",
         .enabled { await hasNamespaces() }, arguments: strangeSystems)
     func withoutProcessTable(starter: [String]) async throws {
         try await withServer { server in
@@ -107,7 +109,7 @@ struct JobToolTests {
     ]
 
     @Test(
-        "A job whose session is not confirmed ends with its children, whatever its grace time, also if the tool is stopped",
+        "A job whose tool is suspended is killed with its children when the hold window ends, despite a long grace",
         .enabled(if: isLinux), arguments: holders)
     func unconfirmed(words: [String], work: [String]) async throws {
         try await withServer { server in
@@ -127,7 +129,7 @@ struct JobToolTests {
         }
     }
 
-    @Test("A job outlasts the hold window with which it began")
+    @Test("A job runs longer than its session timeout while the server keeps confirming the session")
     func postponed() async throws {
         try await withServer { server in
             let tool = try start(server, ["lock", "/l", "--session-timeout", "6s", "--", "sleep", "7"])
@@ -136,7 +138,8 @@ struct JobToolTests {
     }
 
     @Test(
-        "A cut-off job that ends well on SIGTERM has lost its lock; a lock delay gives it time", arguments: ["0", "1h"])
+        "`lock` exits with 5 after an outage even if its job exits with 0, and --lock-delay lets the job clean up",
+        arguments: ["0", "1h"])
     func cutOff(delay: String) async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let (started, finished) = (StartMark(), StartMark())
@@ -155,7 +158,7 @@ struct JobToolTests {
         #expect(FileManager.default.fileExists(atPath: finished.path) == (delay != "0"))
     }
 
-    @Test("Asked to end, the tool keeps the lock until the last program has ended, and ends by the same signal")
+    @Test("On SIGTERM, `lock` keeps the lock until the job's last process has exited, and then dies of that signal")
     func terminated() async throws {
         try await withServer { server in
             let (started, finished) = (StartMark(), StartMark())
@@ -180,7 +183,8 @@ struct JobToolTests {
     }
 
     @Test(
-        "Whoever waits for a lock ends by the signal that it gets", arguments: [Signal.interrupt, .terminate, .hangUp])
+        "A `lock` process that is signalled while it waits removes its node and dies of that signal",
+        arguments: [Signal.interrupt, .terminate, .hangUp])
     func waiting(_ signal: Signal) async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -195,7 +199,7 @@ struct JobToolTests {
         }
     }
 
-    @Test("A signal that was ignored at the start stays ignored, by the tool and by its command")
+    @Test("A signal that is ignored when the tool starts stays ignored by the tool and by its command")
     func ignored() async throws {
         try await withServer { server in
             let started = StartMark()
@@ -214,7 +218,7 @@ struct JobToolTests {
     }
 
     #if os(Linux)
-    @Test("Ctrl-C ends the loop around the tool, as it does without the tool")
+    @Test("Ctrl-C on a terminal also ends a shell loop that runs `conclave lock`")
     func keys() async throws {
         try await withServer { server in
             let tool = ToolFixture.executable
@@ -234,7 +238,7 @@ struct JobToolTests {
     }
     #endif
 
-    @Test("Work whose progress is shown goes on without a server")
+    @Test("`progress report` keeps reading its input without a server, so that the program that feeds it finishes")
     func progress() async throws {
         let tool = ToolFixture.executable
         let finished = StartMark()
@@ -246,7 +250,9 @@ struct JobToolTests {
         try await finished.wait()
     }
 
-    @Test("Arguments and variables reach the command byte by byte", .enabled(if: isLinux))
+    @Test(
+        "Arguments and environment variables that are not valid UTF-8 reach the command unchanged",
+        .enabled(if: isLinux))
     func bytes() async throws {
         try await withServer { server in
             let tool = ToolFixture.executable

@@ -3,7 +3,7 @@ import Foundation
 import Testing
 
 struct KeysPageTests {
-    @Test("The manual's page of configuration keys says what the code does; `conclave keys --markdown` prints it anew")
+    @Test("ConfigurationKeys.md matches the code; regenerate it with `conclave keys --markdown`")
     func page() throws {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()

@@ -3,7 +3,7 @@ import Foundation
 import Testing
 
 struct LimitsPageTests {
-    @Test("The manual's page of limits says what the code does; `conclave limits --markdown` prints it anew")
+    @Test("Limits.md matches the code; regenerate it with `conclave limits --markdown`")
     func page() throws {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()

@@ -12,7 +12,7 @@ struct LineEditorTests {
 
     // MARK: Keys
 
-    @Test("Bytes become keys, whole or one at a time")
+    @Test("The key decoder yields the same keys whether their bytes arrive together or one at a time")
     func keys() {
         let bytes = Array(
             "ab\u{1B}[A\u{1B}[B\u{1B}[C\u{1B}[D\u{1B}[H\u{1B}OF\u{1B}[3~\u{1B}[1;5C\u{1B}bü\u{1F600}\r\t\u{7F}\u{1}"
@@ -32,7 +32,7 @@ struct LineEditorTests {
         #expect(keys.compactMap { if case .text(let text) = $0 { text } else { nil } }.joined() == "abü\u{1F600}")
     }
 
-    @Test("Bytes that mean nothing are skipped and harm nothing")
+    @Test("The key decoder reports invalid UTF-8 and unknown escape sequences as unknown keys, and then recovers")
     func garbage() {
         var decoder = KeyDecoder()
         #expect(decoder.decode([0xFF, 0xC3, 0x28, 0x61]) == [.unknown, .unknown, .text("(a")])
@@ -46,7 +46,7 @@ struct LineEditorTests {
 
     // MARK: Editing
 
-    @Test("Text goes in where the cursor is")
+    @Test("Typed text is inserted at the cursor")
     func insert() {
         var editor = editor("held", .left, .left)
         #expect(editor.handle(.text("XY")) == .redraw)
@@ -58,7 +58,7 @@ struct LineEditorTests {
         #expect(editor.handle(.end) == .none)
     }
 
-    @Test("A combining mark joins the character before it")
+    @Test("A combining mark joins the preceding character, and Backspace deletes both")
     func combining() {
         var editor = editor("ae", .left)
         _ = editor.handle(.text("\u{301}"))
@@ -67,7 +67,7 @@ struct LineEditorTests {
         #expect(editor.line == "e" && editor.cursor == 0)
     }
 
-    @Test("Characters go before and behind the cursor, with a bell at the ends")
+    @Test("Backspace and Delete remove a character or ring the bell, and Ctrl-D on an empty line ends the input")
     func remove() {
         var editor = editor("abc")
         #expect(editor.handle(.delete) == .bell)
@@ -80,7 +80,7 @@ struct LineEditorTests {
         #expect(editor.handle(.control("d")) == .endOfInput)
     }
 
-    @Test("Words are jumped over and cut, and what was cut can be put back")
+    @Test("The editor moves and deletes by words, and Ctrl-Y pastes the text that was cut last")
     func words() {
         var editor = editor("get /a/b-c next")
         _ = editor.handle(.control("w"))
@@ -107,7 +107,7 @@ struct LineEditorTests {
         #expect(editor.line == "get/")
     }
 
-    @Test("Neighbours are swapped")
+    @Test("Ctrl-T swaps two adjacent characters, and rings the bell if the line has only one")
     func swap() {
         #expect(editor("ab", .control("t")).line == "ba")
         #expect(editor("abc", .left, .control("t")).line == "acb")
@@ -115,7 +115,7 @@ struct LineEditorTests {
         #expect(single.handle(.control("t")) == .bell)
     }
 
-    @Test("Enter hands the line over, ctrl-c drops it")
+    @Test("Enter submits the line, Ctrl-C discards it, Tab asks for completion, and Ctrl-L clears the screen")
     func ends() {
         var editor = editor("ls /")
         #expect(editor.handle(.enter) == .submit("ls /"))
@@ -128,7 +128,7 @@ struct LineEditorTests {
         #expect(editor.handle(.unknown) == .none && editor.handle(.control("g")) == .none)
     }
 
-    @Test("A line has a longest length")
+    @Test("The editor rings the bell and ignores text beyond the maximum line length")
     func limit() {
         var editor = editor(String(repeating: "x", count: LineEditor.limit))
         #expect(editor.characters.count == LineEditor.limit)
@@ -138,7 +138,7 @@ struct LineEditorTests {
 
     // MARK: History
 
-    @Test("Up and down leaf through what was entered and come back to what was being typed")
+    @Test("Up and Down browse the history, and return to the unfinished line at its end")
     func history() {
         var editor = LineEditor(history: LineHistory(["one", "two"]))
         _ = editor.handle(.text("dra"))
@@ -153,7 +153,7 @@ struct LineEditorTests {
         #expect(editor.handle(.down) == .bell)
     }
 
-    @Test("Empty lines and repetitions are not kept, nor more than the limit")
+    @Test("The history drops blank lines and immediate repeats, and keeps only the newest lines up to its limit")
     func historyKeeps() {
         var history = LineHistory()
         #expect(history.add("a") && !history.add("a") && !history.add("  ") && history.add("b"))
@@ -165,7 +165,7 @@ struct LineEditorTests {
 
     // MARK: Drawing
 
-    @Test("A line that fits is drawn whole with the cursor in its place")
+    @Test("A line that fits the terminal is drawn whole, with the cursor in the right column")
     func drawing() {
         let prompt = LineEditor.Prompt("> ")
         #expect(editor("abc", .left).drawing(prompt: prompt, width: 40) == "\r> abc\u{1B}[K\r\u{1B}[4C")
@@ -175,7 +175,7 @@ struct LineEditorTests {
         #expect(coloured.columns == 3)
     }
 
-    @Test("A line that is too long is drawn around the cursor and never wider than the row")
+    @Test("A line that is wider than the terminal scrolls with the cursor, and never overflows the row")
     func longLine() {
         let text = String((0..<200).map { Character(UnicodeScalar(UInt8(97 + $0 % 26))) })
         var editor = editor(text)

@@ -55,7 +55,7 @@ extension SubtreeMirror {
     }
 }
 
-@Suite("Mirrors", .live)
+@Suite("conclave mirror", .live)
 struct MirrorToolTests {
     private func withSites(_ body: (Site, Site) async throws -> Void) async throws {
         try await Site.with { east in
@@ -69,7 +69,7 @@ struct MirrorToolTests {
             ["mirror", "--once", "--from", east.server.connectString] + words)
     }
 
-    @Test("After every round the copy equals the source, although links are cut and sessions expire on both sides")
+    @Test("A mirror's copy equals the source after every round, despite lost connections and expired sessions")
     func cutLinks() async throws {
         try await withSites { east, west in
             var (mirror, random) = (SubtreeMirror(east.link, west.link), SeededRandom(seed: 1))
@@ -95,7 +95,7 @@ struct MirrorToolTests {
     }
 
     @Test(
-        "What changes during a round is read again, and a round that does not come to rest says so",
+        "A mirror rereads nodes that change during a round, and reports an inexact copy if they keep changing",
         arguments: [3, 100])
     func exact(writes: Int) async throws {
         try await withSites { east, west in
@@ -116,7 +116,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A connection that broke and came back between two rounds makes the mirror find what no event told")
+    @Test("After a reconnection between two rounds, a mirror finds an ACL change for which it got no event")
     func unnoticedCut() async throws {
         try await withSites { east, west in
             try await east.user.create("/a/x")
@@ -130,7 +130,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A second mirror stands by; after it has taken over, the first one writes nothing")
+    @Test("A second mirror stands by, and the first mirror writes nothing after the second has taken over")
     func twoMirrors() async throws {
         try await withSites { east, west in
             var (first, second) = (SubtreeMirror(east.link, west.link), SubtreeMirror(east.user, west.user))
@@ -144,7 +144,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A node that is not a mirror is never written, and a copy of something else only on request")
+    @Test("`mirror` never writes to a node that is not a mirror, and replaces another source's copy only with --adopt")
     func guards() async throws {
         try await withSites { east, west in
             try await east.user.ensurePath("/b")
@@ -163,7 +163,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A root that goes and comes is an ordinary change, also across a broken link and a restart")
+    @Test("A mirror follows the deletion and re-creation of its root, also across a lost connection and a restart")
     func rootGoesAndComes() async throws {
         try await withSites { east, west in
             var mirror = SubtreeMirror(east.link, west.link)
@@ -183,7 +183,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A root that went while no mirror ran is followed only if another root shows that the source is the same")
+    @Test("A root deleted while no mirror ran is removed from the copy only if another root identifies the source")
     func rootGoesUnseen() async throws {
         try await withSites { east, west in
             try await east.user.create("/b")
@@ -200,7 +200,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("Other credentials delete nothing that they cannot read; a changed access list does, with a warning")
+    @Test("Wrong source credentials delete nothing from the copy, but a narrowed ACL deletes the node with a warning")
     func wrongPassword() async throws {
         try await withSites { east, west in
             for site in [east, west] { try await site.user.authenticate(.digest(user: "ann", password: "p")) }
@@ -229,7 +229,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("Only the servers' own node zookeeper is not mirrored")
+    @Test("`mirror` skips the servers' own /zookeeper node, but copies a node of that name below a chroot")
     func chroot() async throws {
         try await withSites { east, west in
             try await east.user.ensurePath("/a/zookeeper/x")
@@ -246,7 +246,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("A mirror inside another's copy is refused by both, and a stranger's node is not deleted in silence")
+    @Test("Nested mirrors are refused, and a mirror warns about a node that another client created in its copy")
     func nested() async throws {
         try await withSites { east, west in
             #expect(await once(east, west, "/m", "/a").status == 0)
@@ -269,7 +269,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("Nobody may do more with the copy than with the source")
+    @Test("A mirror's copy is read-only, and readable only by the clients that may read the source")
     func permissions() async throws {
         try await withSites { east, west in
             try await east.user.authenticate(.digest(user: "ann", password: "p"))
@@ -296,7 +296,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test("The largest node is copied, a larger one is left out, and too much in all ends the mirror")
+    @Test("`mirror` copies a node at the size limit, skips a larger one, and fails if the total exceeds --max-size")
     func limits() async throws {
         try await withSites { east, west in
             // Path and reader count too.
@@ -313,9 +313,7 @@ struct MirrorToolTests {
         }
     }
 
-    @Test(
-        "Nodes are written in the order of their changes, parents first, deletions last, between the changes of readers"
-    )
+    @Test("A mirror plan writes nodes in zxid order, parents first and deletions last, and changes ACLs separately")
     func order() {
         func node(_ zxid: UInt8, _ reader: String = "ann") -> MirroredNode {
             MirroredNode(

@@ -3,7 +3,7 @@ import ConclaveCommandKit
 import ConclaveCore
 import Testing
 
-@Suite("Moments as people paste them")
+@Suite("Parsing restore points")
 struct MomentTextTests {
     /// 2026-12-25 18:20:22 UTC, a Friday.
     private static let second: Int64 = 1_798_222_822_000
@@ -19,7 +19,7 @@ struct MomentTextTests {
         return moment.map { "\($0)" }
     }
 
-    @Test("Every usual spelling of one moment is that moment")
+    @Test("The common timestamp formats and relative ages for one instant all parse to the same restore point")
     func spellings() {
         let whole = [
             "2026-12-25T18:20:22+0000", "2026-12-25 18:20:22 +00:00", "2026-12-25 18:20:22 UTC", "2026-12-25t18:20:22z",
@@ -40,7 +40,7 @@ struct MomentTextTests {
         #expect(read("Dec 31 00:00 UTC") == read("2025-12-31 00:00Z") && read("Dec 31 00:00 UTC") != nil)
     }
 
-    @Test("What is ambiguous or contradicts itself is refused")
+    @Test("An ambiguous, contradictory or malformed timestamp is refused as a restore point")
     func refusals() {
         let texts = [
             "12/11/2026 18:20:22 UTC", "25.12.2026 18:20 UTC", "Thu Dec 25 18:20:22 UTC 2026",

@@ -5,9 +5,9 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("The tool once, end to end", .live, .runs(.conclave))
+@Suite("conclave once", .live, .runs(.conclave))
 struct OnceToolTests {
-    @Test("A failure is not recorded, a success is, and later calls do not run their command")
+    @Test("`once` runs its command again after a failure, and skips it after a success")
     func life() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -22,7 +22,7 @@ struct OnceToolTests {
         }
     }
 
-    @Test("A try finds it busy, and a command that ends with 0 at a signal has not done the work")
+    @Test("`once --try` fails while the command runs elsewhere, and an interrupted run does not count as done")
     func signal() async throws {
         try await withServer { server in
             let (tool, other, mark) = (

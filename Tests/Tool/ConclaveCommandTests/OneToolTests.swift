@@ -8,11 +8,11 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("What holds for all commands", .live)
+@Suite("Options that all commands share, and conclave inspect", .live)
 struct OneToolTests {
     private let commands = Tool.commands.map { $0.specification }
 
-    @Test("An option has one short form everywhere, and no two of a command share one")
+    @Test("An option has the same short form in every command, and no two options of a command share a short form")
     func shortForms() {
         // Released with -n for another meaning: the leases of a semaphore are no length of a list.
         let options = commands.flatMap(\.options).filter { !["--limit", "--read-only"].contains($0.name) }
@@ -25,7 +25,7 @@ struct OneToolTests {
         }
     }
 
-    @Test("No action takes an argument of its own from behind --")
+    @Test("An action that runs a program does not take its own missing argument from the words after --")
     func dashes() {
         for command in commands {
             for action in command.actions where action.runsCommand && action.arguments.upperBound == .max {
@@ -43,7 +43,7 @@ struct OneToolTests {
                 == ["sh"])
     }
 
-    @Test("Options may stand before the command, also with a value that is the name of one")
+    @Test("Options may precede the command name, even with a value that is itself a command name")
     func leadingOptions() async throws {
         try await withServer { server in
             let tool = ToolFixture()
@@ -57,7 +57,7 @@ struct OneToolTests {
         }
     }
 
-    @Test("The shell watches the configuration below a chroot")
+    @Test("The shell's `config -w` succeeds when the connect string has a chroot")
     func chroot() async throws {
         try await withServer { server in
             _ = await ToolFixture(server: server.connectString).run("shell", "create", "/app")
@@ -67,7 +67,7 @@ struct OneToolTests {
     }
 
     @Test(
-        "inspect tells what a path is",
+        "`inspect` identifies the recipe at a path from its persistent nodes, in text and in JSON",
         arguments: [
             ("counter get /other", "missing", "does not exist"), ("queue put /p a b", "queue", "2 items"),
             ("queue put /p a; queue take /p", "queue", "0 items"), ("barrier close /p", "value", "closed gate"),
@@ -95,7 +95,7 @@ struct OneToolTests {
         }
     }
 
-    @Test("inspect knows the recipes that live as long as their clients")
+    @Test("`inspect` identifies recipes that running clients use, such as barriers, groups and elections")
     func liveKinds() async throws {
         try await withServer { server in
             try await withZooKeeperClient(connectedTo: server.connectString) { client in

@@ -6,9 +6,9 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Schedules, agreements and configurations, operated with the tool", .live, .runs(.conclave))
+@Suite("Operating schedules, agreements and configurations with the tool", .live, .runs(.conclave))
 struct OperatedToolTests {
-    @Test("The next times need no server, and are shown in the zone of the expression")
+    @Test("`schedule next` needs no server, and prints due times in the time zone of the cron expression")
     func next() async {
         let times = "CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 30 2 * * *"
         let result = await ToolFixture().run("schedule", "next", times, "--after", "2027-03-26T12:00:00Z", "-n", "2")
@@ -16,7 +16,7 @@ struct OperatedToolTests {
             result == .init(status: 0, output: "2027-03-27T02:30:00+01:00\n2027-03-28T03:00:00+02:00\n", errors: ""))
     }
 
-    @Test("The status tells monitoring what is wrong; a job that ignores SIGTERM ends at its time limit")
+    @Test("`schedule status` has an exit status for each problem, such as a run that was killed at its time limit")
     func status() async throws {
         try await withServer { server in
             let (tool, host) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))
@@ -46,7 +46,7 @@ struct OperatedToolTests {
         }
     }
 
-    @Test("forget refuses a mistyped id or name, and removes nothing then")
+    @Test("`agree forget` refuses an unknown change id or participant, and then removes nothing")
     func forget() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -61,7 +61,9 @@ struct OperatedToolTests {
         }
     }
 
-    @Test("A signal lets a run, or a commit, come to its end", arguments: [true, false])
+    @Test(
+        "With --drain, SIGTERM lets a scheduled run or a commit step finish before the tool exits",
+        arguments: [true, false])
     func drain(isSchedule: Bool) async throws {
         try await withServer { server in
             let (tool, host) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))
@@ -88,7 +90,7 @@ struct OperatedToolTests {
         }
     }
 
-    @Test("A watch replaces the file behind a link, keeps its mode, runs the command, and goes on after its failure")
+    @Test("`config watch --output` rewrites a symlink's target, keeps its mode, and continues after its command fails")
     func watch() async throws {
         try await withServer { server in
             let (tool, host) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))

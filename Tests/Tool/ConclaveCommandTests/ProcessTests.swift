@@ -9,7 +9,7 @@ import TestLanes
 import Testing
 import ToolFixtures
 
-@Suite("Processes and signals", .live, .runs(.conclave))
+@Suite("Starting, signalling and stopping a job", .live, .runs(.conclave))
 struct ProcessTests {
     private func start(
         _ words: [String], environment: [String: String] = ["PATH": "/usr/bin:/bin"], input: [UInt8]? = nil
@@ -18,7 +18,7 @@ struct ProcessTests {
             words, environment: environment, input: input, tool: ToolFixture.executable, patience: .seconds(60))
     }
 
-    @Test("How a command ends is told as shells count")
+    @Test("A job reports its command's exit code, or 128 plus the number of the signal that killed it")
     func endings() async throws {
         #expect(try await start(["sh", "-c", "exit 3"]).ending() == .exited(3))
         let killed = try await start(["sh", "-c", "kill -TERM $$"])
@@ -27,14 +27,14 @@ struct ProcessTests {
         #expect(await killed.ending() == .signalled(15))
     }
 
-    @Test("A command gets the environment it is given and nothing else")
+    @Test("A job's command gets only the environment variables that it is given")
     func variables() async throws {
         let script = "test \"$ONLY\" = this && test -z \"$HOME\""
         let job = try await start(["/bin/sh", "-c", script], environment: ["ONLY": "this", "PATH": "/bin"])
         #expect(await job.ending() == .exited(0))
     }
 
-    @Test("Stopping reaches everything that the command has started, and waits for all of it")
+    @Test("Stopping a job terminates every process that its command has started, and waits for all of them")
     func group() async throws {
         let job = try await start(["sh", "-c", "sleep 60 & timeout 60 sleep 60 & wait"])
         let ending = await job.stop(grace: .seconds(60))
@@ -42,7 +42,7 @@ struct ProcessTests {
         #expect(job.programs.isEmpty)
     }
 
-    @Test("Who does not listen is killed after the grace time, with all that it started")
+    @Test("A job that ignores SIGTERM is killed with all its children after the grace period")
     func stubborn() async throws {
         let started = StartMark()
         defer { started.remove() }
@@ -53,7 +53,7 @@ struct ProcessTests {
         #expect(job.programs.isEmpty)
     }
 
-    @Test("A job is over when its last program has ended; the status is that of the command")
+    @Test("A job ends when its last process has exited, and reports the exit status of its command")
     func leftovers() async throws {
         let mark = StartMark()
         defer { mark.remove() }
@@ -66,7 +66,7 @@ struct ProcessTests {
         #expect(await job.ending() == .exited(7))
     }
 
-    @Test("A program with a session of its own is no part of the job", .enabled(if: isLinux))
+    @Test("A daemon that starts its own session is not part of the job, and outlives it", .enabled(if: isLinux))
     func daemon() async throws {
         let mark = StartMark()
         defer { mark.remove() }
@@ -76,7 +76,9 @@ struct ProcessTests {
         #expect(Signals.send(.kill, to: try await mark.number()))
     }
 
-    @Test("A command reads its input byte by byte, or does not care", arguments: [0, 1, 100_000, 1_000_000])
+    @Test(
+        "A job's command receives all of its standard input, and may also exit without reading it",
+        arguments: [0, 1, 100_000, 1_000_000])
     func input(_ count: Int) async throws {
         let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 7) }
         let sum = bytes.reduce(0) { $0 + Int($1) }
@@ -85,7 +87,7 @@ struct ProcessTests {
         #expect(try await start(["true"], input: bytes).ending() == .exited(0))
     }
 
-    @Test("A script without an interpreter's line is one of the shell")
+    @Test("An executable script without a shebang line is run by the shell")
     func plainScript() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-test")
         defer { directory.remove() }
@@ -96,7 +98,7 @@ struct ProcessTests {
         #expect(try await start([path, "5"]).ending() == .exited(5))
     }
 
-    @Test("What cannot be run is said, with the statuses of shells")
+    @Test("Starting a job fails with status 127 for a missing program, and 126 for one that is not executable")
     func missing() async {
         func status(_ words: [String]) async -> Int32? {
             do {
@@ -124,7 +126,7 @@ struct ProcessTests {
         HeldCommand(words: words, path: "/l", token: FencingToken(rawValue: 1), grace: .seconds(60), client: client)
     }
 
-    @Test("A signal that comes while the command is being started reaches it")
+    @Test("A signal that arrives before the command has started is delivered to the command")
     func early() async throws {
         try await withClient { client in
             let tool = ToolFixture()
@@ -141,7 +143,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("Nothing is started for who has been cancelled, and what runs is waited for")
+    @Test("A task that is already cancelled starts no command, and a later cancellation waits for the running command")
     func cancelled() async throws {
         try await withClient { client in
             let tool = ToolFixture()
@@ -160,7 +162,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("The first signal cancels, the second ends, a handler takes them all")
+    @Test("The first signal cancels the command and the second ends the tool, unless a handler takes the signals")
     func interrupts() async {
         let ended = MemorySink()
         let interrupts = Interrupts { ended.write("\($0)") }
@@ -176,7 +178,7 @@ struct ProcessTests {
         #expect(ended.take() == "late")
     }
 
-    @Test("Input is cut into lines, wherever its pieces end")
+    @Test("The line splitter joins lines across chunks, and returns an unterminated last line at the end of the input")
     func lines() {
         var splitter = LineSplitter()
         #expect(splitter.take(Array("a\r\nb".utf8)) == ["a"])

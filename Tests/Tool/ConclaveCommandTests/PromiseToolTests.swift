@@ -11,9 +11,9 @@ import Testing
 import ToolFixtures
 
 /// What commands for scripts promise when something goes wrong.
-@Suite("Promises of the tool, end to end", .live, .runs(.conclave))
+@Suite("Lock options, outages and binary values in the tool", .live, .runs(.conclave))
 struct PromiseToolTests {
-    @Test("A lock is kept as long as --at-least says, and then given up")
+    @Test("`lock --at-least` keeps the lock for the given time after a short command, and then releases it")
     func atLeast() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -32,7 +32,7 @@ struct PromiseToolTests {
         }
     }
 
-    @Test("A signal while a lock is only kept ends the tool without giving it up")
+    @Test("SIGTERM while `lock --at-least` waits after its command ends the tool without releasing the lock")
     func keptThroughSignals() async throws {
         try await withServer { server in
             let ended = MemorySink()
@@ -48,14 +48,14 @@ struct PromiseToolTests {
             #expect(ended.text == "15")
             let client = try await ZooKeeperClient.connect(to: server.connectString)
             #expect(try await client.children(of: "/l").names.count == 1)
-            // Somebody else's doing ends the wait, which has no end here.
+            // The fixture cannot exit the process, so the test ends the wait by deleting the node of the lock.
             for name in try await client.children(of: "/l").names { try await client.delete("/l/" + name) }
             _ = await running.value
             await client.close()
         }
     }
 
-    @Test("Whoever asks for what a command above it holds is told at once")
+    @Test("A nested command that would deadlock on its parent's lock, lease or election fails with status 4")
     func nested() async throws {
         try await withServer { server in
             let executable = ToolFixture.executable
@@ -76,7 +76,7 @@ struct PromiseToolTests {
         }
     }
 
-    @Test("What promises to go on does so after an outage that is longer than its session")
+    @Test("`elect`, `services`, `members`, `commands` and `counter` resume after an outage outlasts their sessions")
     func outage() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-test")
         defer { directory.remove() }
@@ -100,13 +100,13 @@ struct PromiseToolTests {
         let console = ToolFixture(server: servers)
         #expect(await console.run("commands", "publish", "/c", "one").status == 0)
         #expect(await console.run("counter", "add", "/n", "1").status == 0)
-        // What the elected command writes goes to the output of the tests: its node tells.
+        // The elected command writes to the output of the test process, so the test waits for its node instead.
         let client = try await ZooKeeperClient.connect(to: servers)
         try await client.waitForChildren(1, of: "/m")
         await client.close()
         for tool in tools[1...] { _ = try await GroupToolTests.lines(tool, 1) }
         await first.stop()
-        // Who is elected only hears that the term is lost.
+        // `elect` reports only that its term is lost, so the test does not wait for its notice.
         for tool in tools[1...] {
             try await until { tool.errors.text.contains("resuming when a server is reachable") }
         }
@@ -121,7 +121,7 @@ struct PromiseToolTests {
         await second.stop()
     }
 
-    @Test("A command that has ended is not kept waiting by a server that has gone")
+    @Test("`lock` returns its command's status without waiting for the session timeout when the server is down")
     func releasedInOutage() async throws {
         let server = try await ZooKeeperServer.startTemporary()
         let tool = ToolFixture(server: server.connectString)
@@ -141,7 +141,7 @@ struct PromiseToolTests {
         #expect(ContinuousClock.now - start < .seconds(20))
     }
 
-    @Test("Items reach their command whole, whatever bytes they have and however many")
+    @Test("`queue consume` passes empty, binary and large items unchanged to its command's standard input")
     func items() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -167,7 +167,7 @@ struct PromiseToolTests {
         }
     }
 
-    @Test("Values come out as they went in, without a newline more")
+    @Test("`config get` and `queue take` print a binary value unchanged, without adding a newline")
     func values() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)

@@ -5,7 +5,7 @@ import ConclaveSystem
 import Testing
 
 /// Conversations with the machine behind `conclave quorum`.
-@Suite("Quorum of processes, as a machine")
+@Suite("The state machine of conclave quorum")
 struct QuorumMachineTests {
     private func plan(_ servers: Int = 3, _ observers: Int = 0, base: Int = 2181, in directory: String = "/d")
         -> QuorumPlan
@@ -32,7 +32,9 @@ struct QuorumMachineTests {
     private let killed = ExitStatus.signalled(.kill)
     private let ended = ExitStatus.exited(code: 0)
 
-    @Test("A report survives its line, and other output is no report", arguments: ["", " a  b ", "x\n@ready y"])
+    @Test(
+        "A server report is encoded as one line and parsed back, and other output is not taken for a report",
+        arguments: ["", " a  b ", "x\n@ready y"])
     func lines(message: String) {
         for report in [ready(1), .event(ServerEvent(.warning, message, .healing))] {
             #expect(ServerReport(line: report.line) == report && !report.line.contains("\n"))
@@ -43,7 +45,7 @@ struct QuorumMachineTests {
 
     // MARK: Starting
 
-    @Test("Damage is shown, and a start that cannot heal fails with the server's advice")
+    @Test("A server's data damage is shown as a warning, and a start that cannot heal fails with the server's advice")
     func damage() {
         let call = ServerReport.event(ServerEvent(.error, "cannot get its data: run this", .cannotHeal))
         var machine = QuorumMachine(plan(2), restarts: false)
@@ -59,7 +61,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.warn("server 1 cannot get its data: run this")])
     }
 
-    @Test("All are started; when the last one serves, that is announced once")
+    @Test("All servers are started, and the ensemble is announced once, when the last of them serves")
     func start() {
         var machine = QuorumMachine(plan(2, 1), restarts: false)
         #expect(machine.takeActions() == [.start(1), .start(2), .start(3)])
@@ -86,7 +88,7 @@ struct QuorumMachineTests {
         #expect(!machine.takeActions().contains(.announce))
     }
 
-    @Test("Who ends before all serve makes the start fail: its last lines are shown and the others are ended")
+    @Test("A server that exits during startup has its last lines shown, and the other servers are stopped")
     func failedStart() {
         var machine = QuorumMachine(plan(2), restarts: true)
         _ = machine.takeActions()
@@ -102,7 +104,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.finish(failure: "server 2 ended with status 1 before it served")])
     }
 
-    @Test("A process that cannot be made ends everything")
+    @Test("The quorum stops with a failure if a server process cannot be spawned")
     func noProcess() {
         var machine = QuorumMachine(plan(2), restarts: true)
         machine.startFailed(1, "no memory")
@@ -112,7 +114,7 @@ struct QuorumMachineTests {
 
     // MARK: Deaths
 
-    @Test("A death is told; the hint at --restart comes once, and the loss of the quorum is said")
+    @Test("Each server exit is reported, with one hint about --restart and a warning when the majority is lost")
     func deaths() {
         var machine = running()
         machine.ended(3, killed, lastLines: [], now: at(60_000))
@@ -130,9 +132,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions().last == .finish(failure: "no server is left"))
     }
 
-    @Test(
-        "With --restart a server comes back, at once after a long life, later and later after short ones, and stays down in the end"
-    )
+    @Test("With --restart, a server restarts with growing backoff after early exits, and stays down after five of them")
     func restarts() {
         var machine = running(restarts: true)
         machine.ended(2, killed, lastLines: [], now: at(10_000))
@@ -159,7 +159,7 @@ struct QuorumMachineTests {
         #expect(machine.phase == .running)
     }
 
-    @Test("All may die at once when they are started again")
+    @Test("With --restart, the quorum keeps running when all servers die at once")
     func everybody() {
         var machine = running(restarts: true)
         for id in 1...3 { machine.ended(id, killed, lastLines: [], now: at(60_000)) }
@@ -168,7 +168,7 @@ struct QuorumMachineTests {
 
     // MARK: Stopping
 
-    @Test("Interrupted, observers end first, then followers, then the leader")
+    @Test("An interrupt stops the observers first, then the followers, and then the leader")
     func order() {
         var machine = running(3, 1)
         machine.interrupted()
@@ -189,7 +189,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.finish(failure: nil)])
     }
 
-    @Test("Who does not end in time is killed; an old limit means nothing")
+    @Test("A server that does not exit within its grace period is killed, and an earlier stage's timer is ignored")
     func grace() {
         var machine = running(2, 1)
         machine.interrupted()
@@ -201,7 +201,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.warn("server 1 did not exit in time; killing it"), .signal(1, .kill)])
     }
 
-    @Test("Interrupted twice, all are killed at once")
+    @Test("A second interrupt kills all servers at once")
     func twice() {
         var machine = running()
         machine.interrupted()
@@ -212,7 +212,7 @@ struct QuorumMachineTests {
         #expect(machine.takeActions() == [.finish(failure: nil)])
     }
 
-    @Test("A server that waits to be started again stays down when all are to end")
+    @Test("An interrupt cancels the pending restart of a server")
     func stoppedWhileWaiting() {
         var machine = running(1, restarts: true)
         machine.ended(1, killed, lastLines: [], now: at(1))
@@ -225,7 +225,7 @@ struct QuorumMachineTests {
 
     // MARK: The plan
 
-    @Test("Ports are the usual ones, and the files are those of an ensemble")
+    @Test("The quorum plan uses ZooKeeper's usual ports, and generates a valid ensemble configuration")
     func configuration() throws {
         let plan = plan(3, 1, in: #"/tmp/a b\c"#)
         #expect(plan.connectString == "127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183,127.0.0.1:2184")

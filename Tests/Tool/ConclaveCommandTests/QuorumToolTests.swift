@@ -8,7 +8,7 @@ import TestLanes
 import Testing
 
 /// `conclave quorum` with real processes.
-@Suite("Quorum of processes", .live, .runs(.conclave), .serialized)
+@Suite("conclave quorum", .live, .runs(.conclave), .serialized)
 struct QuorumToolTests {
     /// Runs the command until the body is done, then interrupts it.
     private func runQuorumCommand(
@@ -38,7 +38,7 @@ struct QuorumToolTests {
         return (await end.value, output.text, errors.text)
     }
 
-    @Test("Servers serve until the tool is interrupted, and what they hold stays in the given directory")
+    @Test("`quorum` serves until it is interrupted, and a second run finds the data in --data-dir")
     func keepsData() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -56,7 +56,7 @@ struct QuorumToolTests {
         #expect(second.status == 0, "\(second)")
     }
 
-    @Test("The event of a server that finds corruption is shown, and its log has no reports")
+    @Test("`quorum` shows a server's corruption warning, and keeps its internal report lines out of server.log")
     func corruption() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -72,7 +72,7 @@ struct QuorumToolTests {
         #expect(!log.contains("\n@"))
     }
 
-    @Test("A killed leader is replaced and comes back with --restart; its clients keep their sessions")
+    @Test("`quorum --restart` restarts a killed leader, and clients keep their sessions through the failover")
     func restarts() async throws {
         let result = try await runQuorumCommand("--restart", "--observers", "1") { servers, errors, _ in
             let client = try await ZooKeeperClient.connect(to: servers)
@@ -97,7 +97,7 @@ struct QuorumToolTests {
         #expect(!FileManager.default.fileExists(atPath: String(directory)))
     }
 
-    @Test("No server outlives the tool, however it ends")
+    @Test("The servers of `quorum` exit when the tool is killed with SIGKILL")
     func orphans() async throws {
         let executable = ToolFixture.executable
         let pipe = try FileDescriptor.pipe()
@@ -126,7 +126,7 @@ struct QuorumToolTests {
         }
     }
 
-    @Test("What cannot work is said before anything is started")
+    @Test("`quorum` refuses an invalid number of servers, a base port that is too high, and a port in use")
     func refusals() async throws {
         let tool = ToolFixture()
         #expect(await tool.run("quorum", "--servers", "0").status == 2)
@@ -142,7 +142,7 @@ struct QuorumToolTests {
         #expect(base != taken.number || used.errors.contains("port \(base), for clients of server 1, is in use"))
     }
 
-    @Test("A folder of another server is not taken over")
+    @Test("`quorum` refuses a data folder whose myid file belongs to another server")
     func otherFolder() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -153,7 +153,7 @@ struct QuorumToolTests {
         #expect(result.status == 1 && result.errors.contains("belongs to server 7, not to server 1"))
     }
 
-    @Test("A server that cannot start ends the others, and says why")
+    @Test("`quorum` fails with the server's own error message if one server cannot start")
     func damaged() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }

@@ -8,7 +8,7 @@ import TestLanes
 import Testing
 
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
-@Suite("Data of earlier releases opens whole", .live)
+@Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
     private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62"]
 
@@ -47,14 +47,16 @@ struct ReleasedDataTests {
         await server.stop()
     }
 
-    @Test("A server that stood alone", arguments: releases)
+    @Test("A standalone server opens the data of an earlier release with all its nodes", arguments: releases)
     func alone(release: String) async throws {
         try await withCopy(of: release + "/alone") { directory in
             for _ in 1...2 { try await expectEverything(in: directory) }
         }
     }
 
-    @Test("An ensemble, which sets nothing aside", arguments: releases)
+    @Test(
+        "An ensemble opens the data of an earlier release with all its nodes, and sets no files aside",
+        arguments: releases)
     func ensemble(release: String) async throws {
         try await withCopy(of: release + "/ensemble") { directory in
             for _ in 1...2 {
@@ -67,7 +69,9 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A server that stood alone stays out of an ensemble that has begun without it", arguments: releases)
+    @Test(
+        "A server with an earlier release's standalone data does not join an existing ensemble, and keeps its data",
+        arguments: releases)
     func late(release: String) async throws {
         try await withCopy(of: release + "/alone") { alone in
             let alerts = Mailbox<Void>()
@@ -86,7 +90,7 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("Once upgraded, a member refuses a list with only its own line")
+    @Test("An upgraded ensemble member refuses to start with a server list that names only itself")
     func ownLineOnly() async throws {
         try await withCopy(of: "cdefad8/ensemble") { directory in
             try await LocalQuorum.start(dataDirectory: directory).stop()
@@ -105,7 +109,7 @@ struct ReleasedDataTests {
         return Dictionary(rows.map { ($0[0], $0.last ?? "") }) { $1 }
     }
 
-    @Test("A history keeps its predecessor and its successor, and the server that continued alone serves its data")
+    @Test("Released data of a server that continued alone opens whole, and the old and new cluster ids stay linked")
     func succession() async throws {
         try await withCopy(of: "a745ac62/succeeded") { directory in
             try await expectEverything(in: directory + "/1")
@@ -115,7 +119,7 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A member that has given up its data fetches it from the other members, and keeps its old files")
+    @Test("A member that gave up its data under an earlier release fetches it from its peers, and keeps its old files")
     func givenUp() async throws {
         try await withCopy(of: "a745ac62") { release in
             try FileManager.default.removeItem(atPath: release + "/ensemble/3")
@@ -132,7 +136,7 @@ struct ReleasedDataTests {
     }
 
     @Test(
-        "A decision that a release has recorded takes effect at the next start",
+        "An operator's decision that an earlier release recorded takes effect at the next start",
         arguments: ["continue-alone", "give-up", "accept-loss"])
     func decision(_ decision: String) async throws {
         try await withCopy(of: "a745ac62") { release in
@@ -149,7 +153,9 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A backup is intact and can be restored", arguments: ["cdefad8", "a745ac62"])
+    @Test(
+        "A backup made by an earlier release passes verification and can be restored",
+        arguments: ["cdefad8", "a745ac62"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

@@ -18,7 +18,7 @@ import Testing
         return (files, files.directories.data + "/version-2")
     }
 
-    @Test("Only the super user gets files, only those of storage, and only so much at once")
+    @Test("The admin port serves only storage files, only to the super user, and only in parts of limited size")
     func access() async throws {
         try await WatchedServer.run { admin in
             try PrivateFile.write("x", to: admin.folder + "/version-2/notes")
@@ -41,7 +41,7 @@ import Testing
         }
     }
 
-    @Test("A file that is open outlives a purge, and is read in parts with its zeros")
+    @Test("An open remote file can be read whole, including its runs of zeros, after the server has deleted it")
     func purge() async throws {
         try await WatchedServer.run { admin in
             let bytes =
@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test("One file past the limit fails, and so does everything until the next round")
+    @Test("Opening one remote file more than the limit fails, and so does every later call until `resume()`")
     func limit() async throws {
         try await WatchedServer.run { admin in
             let (files, folder) = try remote(admin)
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test("A connection that the server has closed is made again, with its files")
+    @Test("The admin client reconnects after the server has closed its connection, and its open files stay readable")
     func reconnecting() async throws {
         try await WatchedServer.run { admin in
             let (files, folder) = try remote(admin)
@@ -86,7 +86,7 @@ import Testing
         }
     }
 
-    @Test("An answer is read however it is cut, and what is none is refused")
+    @Test("An HTTP response is parsed wherever it is split, and a malformed or oversized one is refused")
     func answers() throws {
         let bytes = Array("HTTP/1.1 200 OK\r\nContent-Length: 3\r\nZeros: 7\r\n\r\nabc".utf8)
         for cut in 0...bytes.count {

@@ -60,7 +60,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Nodes are made, read, changed and deleted")
+    @Test("The shell creates, reads, lists, updates and deletes nodes with the output and errors of zkCli.sh")
     func nodes() async throws {
         try await withShell { shell in
             #expect(await shell.run("create /a hello") == ["", "Created /a\n", "0"])
@@ -96,7 +96,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("A node with more names than fit into a request is listed, counted, completed and deleted")
+    @Test("The shell lists, counts, completes and deletes a node whose child names exceed the size of one request")
     func manyChildren() async throws {
         try await withShell { shell in
             let tail = String(repeating: "n", count: 390)
@@ -116,7 +116,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Ctrl-C ends a long list")
+    @Test("A recursive listing that is cancelled, as by Ctrl-C, ends with status 130")
     func interruptedList() async throws {
         try await withShell { shell in
             try await shell.fill("/many", with: (0..<100).map { "\($0)" })
@@ -128,7 +128,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("A stat has the reference's lines")
+    @Test("`stat` and the option -s print the eleven stat fields in the order of zkCli.sh")
     func stat() async throws {
         try await withShell { shell in
             _ = await shell.run("create /a hello")
@@ -146,7 +146,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Access control lists are shown, set and obeyed")
+    @Test("The shell shows and sets ACLs, and reports a write that an ACL forbids")
     func access() async throws {
         try await withShell { shell in
             _ = await shell.run("create /a x world:anyone:rwa,ip:127.0.0.1:cd")
@@ -160,7 +160,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Watches report what they see, one-shot ones once")
+    @Test("The shell prints the events of one-shot and persistent watches, and a one-shot watch fires only once")
     func watches() async throws {
         func event(_ type: String, _ path: String) -> String {
             "\nWATCHER::\n\nWatchedEvent state:SyncConnected type:\(type) path:\(path)"
@@ -186,7 +186,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Quotas are set, shown and deleted, one in a branch")
+    @Test("The shell sets, lists and deletes quotas, and refuses a quota below a node that already has one")
     func quotas() async throws {
         try await withShell { shell in
             _ = await shell.run("create /q")
@@ -207,7 +207,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("The shell remembers lines, closes, connects and ends")
+    @Test("The shell's history, redo, close, connect and quit commands work, and an unknown command gets a suggestion")
     func session() async throws {
         try await withShell { shell in
             _ = await shell.run("create /a hello")
@@ -232,7 +232,7 @@ struct ShellEndToEndTests {
         }
     }
 
-    @Test("Every command of the table is one that the shell runs")
+    @Test("The shell recognises every command in its command table")
     func everyCommand() async throws {
         try await withShell { shell in
             for command in ShellCommand.all where command.name != "quit" {

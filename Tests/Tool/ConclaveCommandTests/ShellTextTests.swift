@@ -2,11 +2,11 @@ import ConclaveCommandKit
 import ConclaveCore
 import Testing
 
-@Suite("Shell texts")
+@Suite("Parsing, formatting and completion in the shell")
 struct ShellTextTests {
     // MARK: Lines
 
-    @Test("Blanks divide words, marks at the start of a word hold them together")
+    @Test("A shell line is split at spaces, and a quotation mark groups words only at the start of a word")
     func split() throws {
         #expect(try ShellLine.split("  create /a   'two words' \"\" ") == ["create", "/a", "two words", ""])
         #expect(
@@ -18,14 +18,15 @@ struct ShellTextTests {
     }
 
     @Test(
-        "Quoted words are read back as they were", arguments: ["a", "a b", "", "'x'", "say \"x\" now", "it's", "a\tb"])
+        "A word that the shell has quoted is parsed back unchanged",
+        arguments: ["a", "a b", "", "'x'", "say \"x\" now", "it's", "a\tb"])
     func quote(word: String) throws {
         #expect(try ShellLine.split(ShellLine.quote(word)) == [word])
     }
 
     // MARK: Commands
 
-    @Test("Options stand anywhere, joined or apart, and numbers are no options")
+    @Test("Shell options may be combined and stand anywhere, and a negative number is not an option")
     func options() throws {
         let get = try #require(ShellCommand.find("get"))
         for words in [["-s", "-w", "/a"], ["-sw", "/a"], ["/a", "-ws"]] {
@@ -39,7 +40,7 @@ struct ShellTextTests {
         #expect(try set.parse(["-v", "-1", "/a", "x"]).version() == nil)
     }
 
-    @Test("Mistakes show the usage")
+    @Test("A misused shell command gives its usage or a specific error, and a mistyped name gets a suggestion")
     func mistakes() throws {
         let get = try #require(ShellCommand.find("get"))
         #expect(throws: ShellError("get [-s] [-w] [-b] [-x] path")) { try get.parse([]) }
@@ -57,7 +58,7 @@ struct ShellTextTests {
 
     // MARK: Values
 
-    @Test("A stat has the eleven lines of the reference")
+    @Test("A stat is formatted as the eleven lines that zkCli.sh prints")
     func stat() {
         let stat = Stat(
             czxid: Zxid(rawValue: 2), mzxid: Zxid(rawValue: 0x1D), ctime: 1, mtime: 2, version: 3, cversion: 4,
@@ -71,7 +72,7 @@ struct ShellTextTests {
             ])
     }
 
-    @Test("Dates look as Java prints them")
+    @Test("Dates are formatted as Java prints them, or precisely with milliseconds")
     func dates() throws {
         let text = DateText.java(1_795_233_799_042)
         #expect(text.wholeMatch(of: /(Fri|Sat|Sun) Nov \d\d \d\d:\d\d:19 \S+ 2026/) != nil, "\(text)")
@@ -79,7 +80,7 @@ struct ShellTextTests {
         #expect(DateText.precise(-1).hasSuffix(":59.999"))
     }
 
-    @Test("Access control lists go both ways")
+    @Test("ACLs are parsed and printed in the syntax of zkCli.sh, and a malformed ACL is refused")
     func acl() throws {
         let list = try ACLText.parse("world:anyone:cdrwa,digest:bob:hash=:r,ip:10.0.0.0/8:")
         #expect(list.map(\.identity.id) == ["anyone", "bob:hash=", "10.0.0.0/8"])
@@ -91,7 +92,7 @@ struct ShellTextTests {
         #expect(throws: ShellError.self) { try ACLText.parse("world:anyone:r,") }
     }
 
-    @Test("Errors read as the reference's")
+    @Test("The shell's messages for server errors and invalid paths match those of zkCli.sh")
     func errors() {
         func text(_ code: ZooKeeperError.Code) -> String {
             ShellErrorText.sentence(for: ZooKeeperError(code, path: "/a"), path: nil)
@@ -108,7 +109,7 @@ struct ShellTextTests {
         #expect(ShellErrorText.sentence(forPath: "/a") == nil)
     }
 
-    @Test("Data cannot play tricks on a terminal")
+    @Test("Control characters in node data are escaped for a terminal and shown as dots in a hex dump")
     func data() {
         let data = Array("a\u{1B}[2Jb\nü".utf8) + [0xFF]
         #expect(DataText.text(data, forTerminal: true) == "a^[[2Jb\nü\u{FFFD}")
@@ -120,7 +121,7 @@ struct ShellTextTests {
             ])
     }
 
-    @Test("JSON escapes what it must")
+    @Test("JSON output escapes quotes, backslashes and control characters, and writes infinity as null")
     func json() {
         let value = JSON.object([
             ("b", .array([1, true, .null, .number(1.5), .number(.infinity)])), ("a", .string("\"\\\n\u{1}ü")),
@@ -129,7 +130,7 @@ struct ShellTextTests {
         #expect(value.text == #"{"b":[1,true,null,1.5,null],"a":"\"\\\n\u0001ü","c":[]}"#)
     }
 
-    @Test("Words are laid out in columns, tables are aligned whatever their colours")
+    @Test("Words are laid out in columns that fit the width, and colour codes do not disturb a table's alignment")
     func columns() {
         #expect(Columns.layout(["a", "bb", "ccc", "d", "e"], width: 12) == ["a    d", "bb   e", "ccc"])
         #expect(Columns.layout(["too long for the row"], width: 5) == ["too long for the row"])
@@ -139,7 +140,7 @@ struct ShellTextTests {
     }
 
     @Test(
-        "Times are written with three digits",
+        "A duration is formatted in a suitable unit, with three significant digits or as two units",
         arguments: [
             (Duration.microseconds(870), "870 µs"), (.microseconds(12_340), "12.3 ms"), (.milliseconds(4210), "4.21 s"),
             (.seconds(200), "3 min 20 s"), (.seconds(7500), "2 h 5 min"), (.seconds(86_400), "1 d"), (.zero, "0 µs"),
@@ -153,7 +154,7 @@ struct ShellTextTests {
         ShellCompletion.request(line: Array(line), cursor: cursor ?? line.count)
     }
 
-    @Test("The first word is a command, then come options and paths")
+    @Test("Tab in the shell completes a command name as the first word, and options and paths after it")
     func completion() {
         #expect(request("dele") == .words(["delete", "deleteall"], range: 0..<4))
         #expect(request("get -") == .words(["-b", "-s", "-w", "-x"], range: 4..<5))
@@ -168,7 +169,7 @@ struct ShellTextTests {
         #expect(request("help lis") == .words(["listquota"], range: 5..<8))
     }
 
-    @Test("What several candidates have in common is filled in, then they are shown")
+    @Test("Tab in the shell inserts the candidates' common prefix, and lists them when there is nothing to insert")
     func outcome() {
         #expect(ShellCompletion.outcome(["delete", "deleteall"], typed: "de").text == "delete")
         #expect(ShellCompletion.outcome(["delete", "deleteall"], typed: "delete").choices == ["delete", "deleteall"])

@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// `conclave log` and `conclave snapshot` over files that Apache's server wrote.
-@Suite("Stored files", .live)
+@Suite("conclave log and snapshot", .live)
 struct StoredFileTests {
     private let vectors = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .deletingLastPathComponent()
@@ -28,7 +28,7 @@ struct StoredFileTests {
         try? FileManager.default.removeItem(at: URL(filePath: file).deletingLastPathComponent())
     }
 
-    @Test("A log is listed line by line and found sound")
+    @Test("`log` lists the transactions of an Apache ZooKeeper log, and reports the file as sound")
     func log() async {
         let result = await tool.run("log", vector("log.1"))
         let lines = result.output.split(separator: "\n")
@@ -40,7 +40,7 @@ struct StoredFileTests {
         #expect(await tool.run("log", "--verbose", vector("log.1")).output.contains("\n    data \"alpha\"\n"))
     }
 
-    @Test("A log in JSON has an object a line")
+    @Test("`log --json` prints one valid JSON object per line, and ends with the file's state")
     func logJSON() async throws {
         let result = await tool.run("log", "--json", "--verbose", vector("log.1"))
         let lines = result.output.split(separator: "\n")
@@ -49,7 +49,7 @@ struct StoredFileTests {
         #expect(lines[21].hasPrefix("{\"state\":\"sound\""))
     }
 
-    @Test("A log that ends in a write that a crash interrupted is sound up to there")
+    @Test("`log` reports a file with a torn last write as sound up to that write")
     func torn() async throws {
         let file = try damaged("log.1") { $0 = $0.prefix(1500) }
         defer { remove(file) }
@@ -57,7 +57,7 @@ struct StoredFileTests {
         #expect(result.status == 0 && result.output.contains("sound up to byte 1459; then an interrupted write"))
     }
 
-    @Test("A log with a flipped bit is damaged, and the place is told")
+    @Test("`log` reports a file with a flipped bit as damaged, and gives the byte offset")
     func damagedLog() async throws {
         let file = try damaged("log.1") { $0[700] ^= 1 }
         defer { remove(file) }
@@ -71,7 +71,7 @@ struct StoredFileTests {
     }
 
     @Test(
-        "A snapshot is counted and found sound, packed or not",
+        "`snapshot` prints the node count and digest of a plain or compressed snapshot, and reports it as sound",
         arguments: ["snapshot.15", "snapshot.15.gz", "snapshot.15.snappy"])
     func snapshot(name: String) async {
         let result = await tool.run("snapshot", vector(name))
@@ -85,7 +85,7 @@ struct StoredFileTests {
         #expect(verbose.contains("\n/a\n    czxid 0x2  mzxid 0x9  pzxid 0xc  version 1"))
     }
 
-    @Test("A snapshot with a flipped bit is damaged, and the place is told")
+    @Test("`snapshot` reports a file with a flipped bit as damaged, and gives the byte offset")
     func damagedSnapshot() async throws {
         let file = try damaged("snapshot.15") { $0[700] ^= 1 }
         defer { remove(file) }

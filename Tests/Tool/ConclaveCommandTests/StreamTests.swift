@@ -42,7 +42,7 @@ struct StreamTests {
     }
 
     @Test(
-        "Items that were not printed stay in their places, and are not counted as tried",
+        "`queue take` leaves items that it could not print in the queue, in order and without counting an attempt",
         arguments: [Errno.noSpace, .brokenPipe])
     func take(_ errno: Errno) async throws {
         try await withServer { server in
@@ -56,7 +56,7 @@ struct StreamTests {
         }
     }
 
-    @Test("An item that leaves no room for a claim is taken in its turn")
+    @Test("`queue take` returns an item that is too large to be claimed, in its place in the order")
     func largeItem() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -71,7 +71,7 @@ struct StreamTests {
         }
     }
 
-    @Test("A command that was not printed is not acknowledged, and a watch ends")
+    @Test("When output fails, `commands follow` exits without acknowledging the command, and `counter watch` exits")
     func follow() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -84,7 +84,7 @@ struct StreamTests {
         }
     }
 
-    @Test("Only the tool's own colours reach a terminal; a file gets text as it is")
+    @Test("Control characters are escaped on a terminal, except for the tool's own colours, and not in a file")
     func terminal() {
         let (output, errors, file) = (MemorySink(), MemorySink(), MemorySink())
         let console = Console(output: output, errors: errors, isTerminal: true, errorsAreTerminal: true, colours: true)
@@ -98,7 +98,7 @@ struct StreamTests {
         #expect(JSON.string("\u{9B}\u{202E}").text == #""\u009b\u202e""#)
     }
 
-    @Test("Any bytes come back as they were, and text stays text")
+    @Test("`ByteText` converts any bytes to a string and back without loss, and leaves valid UTF-8 unchanged")
     func bytes() {
         var random = SeededRandom(seed: 32)
         let parts =
@@ -113,7 +113,9 @@ struct StreamTests {
         #expect(ByteText.text("é😀".utf8) == "é😀")
     }
 
-    @Test("Values are stored byte for byte", arguments: [["config", "set", "/v"], ["shell", "create", "/v"]])
+    @Test(
+        "`config set` and `shell create` store an argument that is not valid UTF-8 byte for byte",
+        arguments: [["config", "set", "/v"], ["shell", "create", "/v"]])
     func values(_ words: [String]) async throws {
         try await withServer { server in
             let (value, output): ([UInt8], ByteSink) = ([0x63, 0xE9, 0x2E], ByteSink())
@@ -123,7 +125,7 @@ struct StreamTests {
         }
     }
 
-    @Test("Lines are the same however Windows has saved them, and wherever pieces end")
+    @Test("The line splitter reads UTF-8 and UTF-16 with a byte order mark and CRLF, in chunks of any size")
     func lines() {
         let text = "\u{FEFF}anna\r\n\r\nb\u{010A}\u{0A01}😀\r\nlast"
         let little = text.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
@@ -141,7 +143,7 @@ struct StreamTests {
         #expect(!cut.isSound)
     }
 
-    @Test("Empty lines and comments of a script say nothing, and only ASCII blanks divide words")
+    @Test("The shell recognises blank lines and comments in a script, and splits words only at ASCII whitespace")
     func scripts() throws {
         #expect(
             ["", " \t", "# get /a", "  #", "set /a #1"].map(ShellLine.isBlankOrComment) == [

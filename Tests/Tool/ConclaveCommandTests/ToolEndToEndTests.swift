@@ -15,7 +15,7 @@ import ToolFixtures
 struct ToolEndToEndTests {
     // MARK: Without a server
 
-    @Test("Help, version and mistakes")
+    @Test("The tool prints its version and every command's help, and suggests a match for a mistyped command or option")
     func usage() async {
         let tool = ToolFixture()
         #expect(await tool.run("--version") == .init(status: 0, output: "conclave \(Tool.version)\n", errors: ""))
@@ -40,7 +40,7 @@ struct ToolEndToEndTests {
                 && mistake.errors.hasPrefix("conclave lock: unknown option --tri; did you mean --try?\n"))
     }
 
-    @Test("A server that cannot be reached is status 3")
+    @Test("The tool exits with status 3 if no server is reachable")
     func unreachable() async {
         // Nobody listens on port 1 of loopback.
         let tool = ToolFixture(server: "127.0.0.1:1")
@@ -48,7 +48,7 @@ struct ToolEndToEndTests {
         #expect(result.status == 3 && result.errors.hasPrefix("conclave inspect: ") && result.output.isEmpty)
     }
 
-    @Test("A credential without its scheme is refused without being shown")
+    @Test("A credential without a scheme is refused, and is not printed in the error")
     func credential() async {
         let result = await ToolFixture().run("inspect", "/a", "--auth", "geheim")
         #expect(result.status == 2 && !result.errors.contains("geheim"))
@@ -56,7 +56,7 @@ struct ToolEndToEndTests {
 
     // MARK: Recipes
 
-    @Test("Numbers are drawn, one by one and in blocks")
+    @Test("`id` prints consecutive ids, and with --block each call starts a new block")
     func numbers() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -68,7 +68,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("A value is set, read, compared and watched")
+    @Test("`config` sets, gets and watches a value, and refuses a set whose --expect version is stale")
     func configuration() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -88,7 +88,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("Setting a value warns only if it replaces JSON with something else, and publishes it anyway")
+    @Test("`config set` warns only when it replaces JSON with a value that is not JSON, and still publishes it")
     func replacingJSON() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -101,7 +101,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("Versions are kept, listed and gone back to")
+    @Test("`config` keeps a limited history, rolls back to a kept version, and lists the subscribers' answers")
     func history() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -125,7 +125,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("A counter is read, added to, compared and set")
+    @Test("`counter` gets, adds, sets and watches a value, and a failed compare-and-set exits with status 4")
     func counter() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -142,7 +142,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("An instance is registered while the command runs, found, and gone afterwards")
+    @Test("`services register` keeps an instance visible to `list`, `pick` and `watch` until SIGTERM removes it")
     func services() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -173,7 +173,7 @@ struct ToolEndToEndTests {
     }
 
     @Test(
-        "Addresses come with and without a port",
+        "A service address is parsed as a host name or an IPv6 address, with or without a port",
         arguments: [
             ("host", "host", nil), ("host:80", "host", 80), ("[::1]:443", "::1", 443), ("::1", "::1", nil),
             ("[::1]", "::1", nil),
@@ -183,7 +183,7 @@ struct ToolEndToEndTests {
         #expect(place.address == address && place.port == port)
     }
 
-    @Test("A command runs while the lock is held, knows the token and passes its status on")
+    @Test("`lock` gives its command the lock path and fencing token, and exits with the command's status")
     func lock() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -197,7 +197,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("Who does not get the lock is told who has it, and who looks sees both")
+    @Test("`lock` names the holder when it cannot get the lock, and `inspect` shows that holder")
     func contended() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -222,7 +222,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("A command whose lock is lost is stopped, also when it ignores the polite signal")
+    @Test("`lock` stops its command and exits with status 5 when the lock is lost, even if the command ignores SIGTERM")
     func lost() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -245,7 +245,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("A signal reaches the command, and the lock is free when it has ended")
+    @Test("`lock` forwards SIGTERM to its command, and releases the lock when the command has exited")
     func forwarded() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -262,7 +262,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("Whoever waits for a lock can be interrupted")
+    @Test("SIGINT makes a waiting `lock` remove its node and exit with status 130")
     func interrupted() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -280,7 +280,7 @@ struct ToolEndToEndTests {
 
     // MARK: Shell and server
 
-    @Test("One command of the shell, from the arguments")
+    @Test("`shell` runs a single command from its arguments, and exits with that command's status")
     func shell() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -294,7 +294,7 @@ struct ToolEndToEndTests {
         }
     }
 
-    @Test("A server starts, says so, stops when asked and refuses what cannot be")
+    @Test("`server` prints its address, serves until SIGTERM, and refuses a port or data directory that is in use")
     func server() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -318,7 +318,7 @@ struct ToolEndToEndTests {
         #expect(await running.value.status == 0)
     }
 
-    @Test("A configuration that cannot be used is refused with file and line")
+    @Test("`server` refuses an invalid configuration file, and names the file and the line")
     func badConfiguration() async throws {
         let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString).cfg")
         defer { try? FileManager.default.removeItem(at: file) }
@@ -333,7 +333,7 @@ struct ToolEndToEndTests {
     }
 
     @Test(
-        "The address for clients may bring the port",
+        "`server --listen` accepts a host name or an IP address, with or without a port",
         arguments: [
             (["--listen", "0.0.0.0"], "0.0.0.0", 2181), (["--listen", "::"], "::", 2181),
             (["--listen", "localhost:7"], "localhost", 7), (["--listen", "[::1]:7"], "::1", 7),
@@ -345,7 +345,7 @@ struct ToolEndToEndTests {
         #expect(configuration.clientAddress == address && configuration.clientPort == port)
     }
 
-    @Test("Nobody is told that clients of other machines cannot connect when the command line says where they can")
+    @Test("`server --listen` suppresses the warning that clients on other machines cannot connect")
     func listeningElsewhere() throws {
         let file = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString).cfg")
         defer { try? FileManager.default.removeItem(at: file) }
@@ -359,7 +359,7 @@ struct ToolEndToEndTests {
     }
 
     @Test(
-        "An address with a wrong port is refused",
+        "`server --listen` refuses a port that is invalid, or is also given with --client-port",
         arguments: [["localhost:x"], ["localhost:65536"], ["localhost:"], ["localhost:7", "--client-port", "7"]])
     func refusedPort(_ words: [String]) async {
         let result = await ToolFixture().run(["server", "--data-dir", "/x", "--listen"] + words)

@@ -24,7 +24,7 @@ import Testing
         return board
     }
 
-    @Test("It shows lag, rates and changes of roles, in the columns that fit")
+    @Test("`top` shows each server's lag, rates and role changes, in the columns that fit the width")
     func picture() {
         let follower = answer("follower", "200000000", received: 50)
         let board = board(
@@ -48,7 +48,7 @@ import Testing
         #expect(board.lines(width: 62, style: .plain).joined(separator: "\n") == expected)
     }
 
-    @Test("An idle server shows none of top's own probes, and 100 columns keep the times of writes and syncs")
+    @Test("`top` does not count its own probes as load, and shows write and sync latencies at a width of 100 columns")
     func idle() {
         var board = TopBoard(servers: ["127.0.0.1:21810"])
         for look in 0..<2 {
@@ -66,7 +66,9 @@ import Testing
         #expect(lines[2].hasSuffix("write p99  sync ms") && lines[2].count <= 100 && lines[3].hasSuffix("3     0.18"))
     }
 
-    @Test("A server's nonsense reaches neither the terminal nor the arithmetic", arguments: ["nan", "1e300", "-1"])
+    @Test(
+        "`top` keeps a server's escape sequences off the terminal, and ignores an impossible latency",
+        arguments: ["nan", "1e300", "-1"])
     func nonsense(latency: String) {
         let board = board(
             [answer("x", "0", received: 0)], [answer("\u{1B}[2J", "7fffffffffffffff", received: .max, latency: latency)]
@@ -75,7 +77,7 @@ import Testing
         #expect(board.json.text.contains("\"averageLatency\":null"))
     }
 
-    @Test("It sees a real server and its lock, and fails if nobody answers", .live)
+    @Test("`top` shows a real server and its held lock, and fails if no server is reachable", .live)
     func live() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)

@@ -3,7 +3,7 @@ import ConclaveCommandKit
 import ConclaveCore
 import Testing
 
-@Suite("When a guard closes the session of its tool")
+@Suite("Closing the session of a tool that has died")
 struct WillTests {
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
@@ -29,7 +29,7 @@ struct WillTests {
         }
     }
 
-    @Test("It takes a dead tool and no children, in either order")
+    @Test("The guard closes the session only after the tool has died and all children have exited, in either order")
     func proofs() {
         var first = machine(will().orders)
         first.childrenGone()
@@ -43,7 +43,7 @@ struct WillTests {
         #expect(verdict(&second, 11) == "close")
     }
 
-    @Test("A child that stays leaves the session to its timeout")
+    @Test("The guard leaves the session to expire if a child is still running a second after the tool's death")
     func daemon() {
         var machine = machine(will().orders)
         machine.toolDied(now: at(0))
@@ -52,7 +52,7 @@ struct WillTests {
         #expect(verdict(&machine, 1_000) == "leave")
     }
 
-    @Test("Nothing is closed after a dismissal, a failed socket, without a whole will, or before its time")
+    @Test("The guard closes no session after a dismissal or socket failure, with incomplete credentials, or too early")
     func leaves() {
         var failed = machine(will().orders)
         failed.channelFailed()
@@ -66,7 +66,7 @@ struct WillTests {
         }
     }
 
-    @Test("The guard learns the ticket, the servers, the credentials and TLS")
+    @Test("The guard receives the session's id and password, the servers, the credentials and the TLS settings")
     func travels() {
         let tls = ZooKeeperClient.TLS(trustFile: "ca", keyFile: "key", password: "", verifiesHostName: false)
         let credentials = [Credential.sasl(user: "a", password: "b"), .digest(user: "c", password: "d")]
@@ -86,7 +86,7 @@ struct WillTests {
         #expect(options.tls?.verifiesHostName == false && options.tls?.allowsTLS12 == true)
     }
 
-    @Test("A will is sent up to its limit, and not one byte beyond")
+    @Test("The session details are sent to the guard up to their size limit, and not at all if one byte larger")
     func limit() {
         // All but the servers takes 53 bytes.
         let servers = String(repeating: "a", count: SessionWill.limitBytes - 53)

@@ -8,7 +8,7 @@ import Testing
 @Suite(.aside) struct ClusterTests {
     private static let filter = "ClusterTests"
 
-    @Test("no promise is broken under faults", arguments: FaultProfile.all.map(\.name))
+    @Test("A simulated cluster violates no guarantee under each fault profile", arguments: FaultProfile.all.map(\.name))
     func promises(_ name: String) throws {
         let profile = try #require(FaultProfile.named(name))
         let sweep = ClusterSweep(profile, servers: .init(), clients: .init()) { seed in
@@ -26,7 +26,7 @@ import Testing
         #expect(report.idleRuns == 0)
     }
 
-    @Test("no promise is broken while the ensemble grows and shrinks, and disks are lost")
+    @Test("A simulated cluster violates no guarantee while it grows, shrinks and loses disks")
     func upheaval() {
         let sweep = ClusterSweep(.everything, servers: .init(), clients: .init()) { seed in
             var options = SimulationOptions.drawn(seed: seed)
@@ -39,7 +39,7 @@ import Testing
         #expect(report.tallies["changes of the ensemble"] == 6 && report.tallies["servers healed by a leader"] != 0)
     }
 
-    @Test("no promise is broken when servers have different ticks and session limits, and others after a restart")
+    @Test("A cluster violates no guarantee when ticks and session limits differ between servers and across restarts")
     func unequalServers() {
         let sweep = ClusterSweep(.everything, servers: .init(variesTimeouts: true), clients: .init()) { seed in
             var options = SimulationOptions.drawn(seed: seed)
@@ -51,7 +51,7 @@ import Testing
         #expect(report.idleRuns == 0)
     }
 
-    @Test("clients that move with writes in flight and reuse their xids are told their own outcomes")
+    @Test("Clients that change servers with writes in flight and reuse xids get the results of their own requests")
     func moves() {
         var servers = ReplicaServer.Setup()
         servers.finishesInput = true
@@ -65,7 +65,7 @@ import Testing
         #expect(report.tallies["moves with writes in flight", default: 0] > 100)
     }
 
-    @Test("No promise is broken beside an old Apache server, with clients that believe what Curator and kazoo believe")
+    @Test("A cluster with an old Apache server and clients that behave like Curator and kazoo violates no guarantee")
     func foreignParties() {
         var servers = ReplicaServer.Setup()
         servers.hasForeignParties = true
@@ -74,7 +74,7 @@ import Testing
         #expect(report.tallies["links that failed during a login", default: 0] > 0)
     }
 
-    @Test("the same seed gives the same trace in two processes", .runs(.simulate))
+    @Test("A simulation with the same seed gives the same trace in two processes", .runs(.simulate))
     func determinism() async throws {
         let sweep = ClusterSweep(.everything, servers: .init(), clients: .init())
         let digest = "\(sweep.run(seed: 7).digest)"

@@ -11,7 +11,7 @@ import Testing
         Exploration(try #require(ExplorationBounds(bounds)), planted: bug) { $0.states < states }
     }
 
-    @Test("No order of one write and one crash breaks the model")
+    @Test("No interleaving of one write and one crash on two servers violates the ZAB model")
     func complete() throws {
         let found = try explore("servers=2,writes=1,crashes=1,serving")
         #expect(found.failure?.rejection == nil)
@@ -20,10 +20,10 @@ import Testing
         #expect(found.states < found.moves, "different orders meet in one state")
     }
 
-    @Test("An exploration that is stopped does not call itself complete")
+    @Test("An exploration that stops at its state limit is reported as incomplete")
     func stopped() throws { #expect(try !explore("writes=1", states: 5).isComplete) }
 
-    @Test("A planted bug is found by a shortest trace")
+    @Test("The exploration finds a planted bug, and reports a shortest trace to it")
     func shortest() throws {
         let failure = try #require(try explore("crashes=1,serving", .forgetsCurrentEpoch).failure)
         #expect(failure.rejection.rule == "NodeStart")
@@ -31,10 +31,11 @@ import Testing
     }
 
     @Test(
-        "Bounds that make no sense are refused", arguments: ["", "writes", "writes=-1", "servers=1", "votes=1", "x=1"])
+        "Malformed or out-of-range exploration bounds are refused",
+        arguments: ["", "writes", "writes=-1", "servers=1", "votes=1", "x=1"])
     func refused(_ text: String) { #expect(ExplorationBounds(text) == nil) }
 
-    @Test("A fingerprint tells every change of a value, and not where a queue lies in its ring")
+    @Test("A state's fingerprint changes with every value, but not with a queue's position in its ring buffer")
     func fingerprints() {
         enum Phase { case idle, done, busy(Int) }
         struct Machine {

@@ -4,7 +4,7 @@ import Testing
 
 /// `simulate --operator --enumerate 4` runs the longer sequences.
 @Suite(.aside) struct OperatorEnumerationTests {
-    @Test("An ensemble keeps every promise, without an excuse, after any single step of an operator")
+    @Test("An ensemble keeps every guarantee, with no excused violation, after any single operator step")
     func singleSteps() async {
         let report = await OperatorEnumeration(depth: 1).run()
         #expect(report.failures.map { "\($0.sequence): \($0.broken)" } == [])
@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test(
-        "An ensemble keeps every promise, without an excuse, after a sequence that once broke one",
+        "An ensemble keeps every guarantee, with no excused violation, after operator steps that once exposed a bug",
         arguments: [
             // Members joined a recovered history at a server that did not have its data.
             "recover:1,start-only:1,move-logs:1",
@@ -36,13 +36,13 @@ import Testing
         #expect(broken == nil && excuses.isEmpty, "simulate --operator --sequence \(names)")
     }
 
-    @Test("Tokens rise when members give up a history with a high epoch and elect a single server with a low one")
+    @Test("Fencing tokens still rise when members give up a high-epoch history and elect a server with a lower epoch")
     func givenUpEpoch() throws {
         let names = ["wipe:1", "continue-alone:2", "list-none:1", "list-none:2"]
         #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).2 == nil)
     }
 
-    @Test("The enumeration reports a refused start that has carried out its decision")
+    @Test("The enumeration finds a planted bug in which a refused start still carries out the operator's decision")
     func plantedBug() async {
         let report = await OperatorEnumeration(depth: 1, planted: .decidesBeforeRefusing).run()
         #expect(report.failures.first?.broken.promise == .decisionsAreWhole)

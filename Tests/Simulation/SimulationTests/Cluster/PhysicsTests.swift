@@ -14,13 +14,15 @@ import Testing
         }
     }
 
-    @Test("At 5 Mbit/s a leader stays unless it hangs")
+    @Test("On links of 5 Mbit/s, the ensemble keeps its leader unless the leader hangs")
     func stable() {
         let report = sweep(nil).run(1...3)
         #expect(report.failures.map(\.violation) == [] && report.answeredWrites > 50)
     }
 
-    @Test("The judge finds needless elections", arguments: PlantedBug.allCases.filter(\.needsPhysics).map(\.rawValue))
+    @Test(
+        "The checker finds planted timing bugs that cause needless elections or make clients leave a healthy server",
+        arguments: PlantedBug.allCases.filter(\.needsPhysics).map(\.rawValue))
     func planted(_ name: String) {
         let failures = sweep(PlantedBug(rawValue: name)).run(1...8, stopsAtFailure: true).failures
         // A follower that works without a pause is left by its clients before a leader has done so.
@@ -28,7 +30,7 @@ import Testing
         #expect(failures.contains { rules.contains($0.violation?.rule ?? "none") })
     }
 
-    @Test("Disks that are slow everywhere cause no election and cost no lock")
+    @Test("Slow disks on all servers cause neither an election nor a lost lock")
     func slowDisks() {
         let report = ClusterSweep(.slowDisks, servers: .init(), clients: .init(planted: nil)) {
             .withSlowDisks(seed: $0)

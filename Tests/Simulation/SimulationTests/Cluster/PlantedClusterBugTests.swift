@@ -11,14 +11,16 @@ import Testing
         .startsEmpty, .countsItselfAsQuorum, .commitsAtOnce, .changesProposals, .forgetsLastingWatches,
     ]
 
-    @Test("a planted bug is found", arguments: quick.map(\.rawValue))
+    @Test(
+        "The simulator finds each of the quickly detected bugs planted in servers and clients within twelve seeds",
+        arguments: quick.map(\.rawValue))
     func found(_ name: String) throws {
         let bug = try #require(PlantedBug(rawValue: name))
         let sweep = ClusterSweep(.everything, servers: .init(planted: bug), clients: .init(planted: bug))
         #expect(!sweep.run(1...12, stopsAtFailure: true).failures.isEmpty)
     }
 
-    @Test("A connect response that restarts no timeout lets a foreign client trust its session after its end")
+    @Test("The simulator finds a server that answers a foreign client's reconnect without extending its session")
     func answerWithoutExtension() {
         var servers = ReplicaServer.Setup(planted: .answersWithoutExtending)
         servers.hasForeignParties = true
@@ -26,7 +28,7 @@ import Testing
         #expect(report.failures.map(\.violation?.rule) == ["no session ends while its client may believe in it"])
     }
 
-    @Test("a client that is told a longer timeout than its session has believes in the session after its end")
+    @Test("The simulator finds a server that tells a client a longer timeout than its session has")
     func longerTimeout() {
         let sweep = ClusterSweep(.expiries, servers: .init(planted: .tellsLongerTimeout), clients: .init())
         let rules = sweep.run(1...40, stopsAtFailure: true).failures.map(\.violation?.rule)

@@ -3,7 +3,7 @@ import ConclaveSimulator
 import TestLanes
 import Testing
 
-/// What whoever looks for a mistake relies on: equal seeds give equal runs, and a failure can be seen again.
+/// Debugging relies on two properties: equal seeds give equal runs, and a failure can be replayed.
 @Suite(.aside) struct SweepTests {
     private static func sweep(_ profile: FaultProfile, _ bug: PlantedBug? = nil) -> ClusterSweep {
         ClusterSweep(profile, servers: .init(planted: bug), clients: .init(planted: bug)) { seed in
@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test("The same seed gives the same run, with a trace or without; another seed another one")
+    @Test("The same seed gives the same run with or without tracing, and another seed gives a different run")
     func sameSeedSameRun() {
         let sweep = Self.sweep(.everything)
         let first = sweep.run(seed: 100)
@@ -25,7 +25,7 @@ import Testing
         #expect(first.digest != sweep.run(seed: 101).digest)
     }
 
-    @Test("A failure says what was broken and how to see it again")
+    @Test("A failed run names the violated guarantee and a replay command, and its seed reproduces the violation")
     func failureCanBeReplayed() throws {
         let sweep = Self.sweep(.none, .commitsAtOnce)
         let failure = try #require(sweep.run(0..<5, stopsAtFailure: true).failures.first)

@@ -37,49 +37,53 @@ import Testing
         return services
     }
 
-    @Test("The site with most voters goes on, wherever the leader was", arguments: [[[1, 2], [3]], [[2, 3], [1]]])
+    @Test(
+        "When two sites are partitioned, only the site with most voters serves, wherever the leader was",
+        arguments: [[[1, 2], [3]], [[2, 3], [1]]])
     func majority(_ servers: [[Int]]) { #expect(services(Sites(servers), without: west) == [.everything, .nothing]) }
 
-    @Test("Equal halves both stop")
+    @Test("When two sites with equally many voters are partitioned, both stop serving")
     func halves() { #expect(services(Sites([[1, 2], [3, 4]]), without: west) == [.nothing, .nothing]) }
 
-    @Test("A heavier voter decides between equal halves")
+    @Test("When two sites with equally many voters are partitioned, the site with more weight keeps serving")
     func weights() {
         let sites = Sites([[1, 2], [3, 4]], groups: [[1, 2, 3, 4]], weights: [1: 2])
         #expect(services(sites, without: west) == [.everything, .nothing])
     }
 
-    @Test("With a group for each of two sites both stop, whatever they weigh")
+    @Test("When two sites that each form a quorum group are partitioned, both stop serving, whatever their weights")
     func twoGroups() {
         let sites = Sites([[1, 2], [3]], groups: [[1, 2], [3]], weights: [1: 5])
         #expect(services(sites, without: west) == [.nothing, .nothing])
     }
 
-    @Test("With a voter at a third site either site may go", arguments: [0, 1])
+    @Test("With a voter at a third site, the ensemble survives the loss of either main site", arguments: [0, 1])
     func thirdSite(_ cut: Int) {
         let found = services(Sites([[1, 2], [4, 5], [3]]), count: 3, without: cut)
         #expect(found == (0..<3).map { $0 == cut ? .nothing : .everything })
     }
 
-    @Test("With three groups even the site with most servers may go")
+    @Test("With three quorum groups, the ensemble survives even the loss of the site with most servers")
     func threeGroups() {
         let servers = [[3, 4, 5], [1], [2]]
         #expect(
             services(Sites(servers, groups: servers), count: 3, without: east) == [.nothing, .everything, .everything])
     }
 
-    @Test("An observer that is cut off serves nothing")
+    @Test("An observer that is cut off from the voters serves neither reads nor writes")
     func observer() {
         #expect(services(Sites([[1, 2, 3], [4]], observers: 1), without: west) == [.everything, .nothing])
     }
 
-    @Test("In read-only mode a voter or an observer that is cut off serves old data", arguments: [0, 1])
+    @Test("In read-only mode, a voter or an observer that is cut off serves stale reads", arguments: [0, 1])
     func readOnly(_ observers: Int) {
         let sites = Sites([[1, 2], [3]], observers: observers, readOnlyMode: true)
         #expect(services(sites, without: west) == [.everything, .oldReads])
     }
 
-    @Test("A holder that is cut off stops holding before the other site gets its lock", arguments: [false, true])
+    @Test(
+        "A lock holder that is cut off stops holding the lock before the other site acquires it",
+        arguments: [false, true])
     func sharedLock(_ readOnlyMode: Bool) {
         var sites = Sites([[1, 2], [3]], readOnlyMode: readOnlyMode)
         #expect(sites.create("/lock", .ephemeral, at: west) == true)
@@ -94,7 +98,7 @@ import Testing
         #expect(sites.violation == nil)
     }
 
-    @Test("An ensemble of a site's own keeps its locks, while the other site cannot reach it")
+    @Test("An ensemble within one site keeps its locks during a partition, while the other site cannot write to it")
     func ownEnsemble() {
         var sites = Sites([[], [1, 2, 3]])
         #expect(sites.create("/before", at: east) == true)

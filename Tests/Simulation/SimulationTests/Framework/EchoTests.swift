@@ -96,7 +96,7 @@ private struct EchoClient: SimulatedClient {
 
 @Suite(.aside) struct EchoTests {
     @Test(
-        "Within a connection nothing is lost, doubled or put in another order, whatever fails",
+        "A simulated connection never loses, duplicates or reorders bytes, under any kind of fault",
         arguments: [FaultProfile.network, .everything, .crashes])
     func order(profile: FaultProfile) {
         let sweep = SeedSweep<EchoServer, EchoClient>(profile, servers: .init(), clients: .init()) { seed in
@@ -109,7 +109,7 @@ private struct EchoClient: SimulatedClient {
         #expect(report.answeredWrites > report.runs * 50)
     }
 
-    @Test("A process that never rests is found")
+    @Test("The simulator reports a run that exceeds its event limit without coming to rest")
     func restless() {
         var options = SimulationOptions(seed: 1)
         options.eventLimit = 2_000
@@ -117,9 +117,9 @@ private struct EchoClient: SimulatedClient {
         #expect(simulation.run().violation?.rule == "the cluster comes to rest")
     }
 
-    @Test("A cluster that does not come back after its faults is found")
+    @Test("The simulator reports a cluster that does not serve again in time after its faults have ended")
     func noLeader() {
-        // Server 0 leads until it is killed, and is then not told to lead again with the same epoch.
+        // Every message takes at least two seconds, but the cluster has only half a second to recover.
         var options = SimulationOptions(seed: 1)
         options.healingMilliseconds = 500
         let plan = FaultPlan(faults: [

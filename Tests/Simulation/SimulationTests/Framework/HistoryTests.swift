@@ -44,7 +44,7 @@ import Testing
         HistoryJudge<RegisterModel>(committed: committed, records: scripts.map(\.record)).judge()?.rule
     }
 
-    @Test("A history as it should be is accepted, with a lost answer either way")
+    @Test("The history checker accepts a valid history, whether or not its unanswered writes were committed")
     func right() {
         var script = Script()
         script.write(10, from: 1, to: 2, zxid: zxid(1), version: 1)
@@ -54,7 +54,9 @@ import Testing
         #expect(judge([committed(1, cxid: 1), committed(2, cxid: 2)], script) == nil)
     }
 
-    @Test("A strong read is old if it misses a write that was answered before it began", arguments: [2, 4] as [UInt64])
+    @Test(
+        "The history checker rejects a strong read only if it misses a write that was answered before the read began",
+        arguments: [2, 4] as [UInt64])
     func strongRead(asked: UInt64) {
         var (writer, reader) = (Script(), Script(session: SessionID(rawValue: 8)))
         writer.write(10, from: 1, to: 3, zxid: zxid(1), version: 1)
@@ -62,19 +64,19 @@ import Testing
         #expect(judge([committed(1, cxid: 1)], writer, reader) == (asked == 2 ? nil : "a strong read is never old"))
     }
 
-    @Test("A write that was answered and is not there is found")
+    @Test("The history checker rejects an acknowledged write that was never committed")
     func lostWrite() {
         var script = Script()
         script.write(10, from: 1, to: 2, zxid: zxid(1), version: 1)
         #expect(judge([], script) == "an answered write is committed")
     }
 
-    @Test("A write that nobody asked for is found")
+    @Test("The history checker rejects a committed write that no client requested")
     func inventedWrite() {
         #expect(judge([committed(1, cxid: 5)], Script()) == "nothing happens that nobody asked for")
     }
 
-    @Test("A later write with a lower place is found, concurrent ones may go either way")
+    @Test("The history checker rejects writes committed against real-time order, unless they are concurrent")
     func realTime() {
         for (asked, rule) in [
             (UInt64(3), "writes take effect between question and answer"), (1, nil as String?),
@@ -88,7 +90,7 @@ import Testing
         }
     }
 
-    @Test("A wrong answer and a stale read are found")
+    @Test("The history checker rejects a wrong write result, and a read that does not show the state at its zxid")
     func wrongAnswers() {
         var script = Script()
         script.write(10, from: 1, to: 2, zxid: zxid(1), version: 5)
@@ -99,7 +101,7 @@ import Testing
         #expect(judge([committed(1, cxid: 1)], script) == "a read shows the state at its zxid")
     }
 
-    @Test("A session that goes back, and answers out of order, are found")
+    @Test("The history checker rejects a session whose zxid goes backwards or whose answers arrive out of order")
     func sessions() {
         var script = Script()
         script.write(10, from: 1, to: 2, zxid: zxid(1), version: 1)
@@ -124,7 +126,7 @@ import Testing
         return judge(change ? [committed(1, cxid: 1, session: 8)] : [], script, other)
     }
 
-    @Test("A watch fires before the change is seen, once, and for a change only")
+    @Test("The history checker requires a watch to fire once, only for a change, and before the client sees the change")
     func watches() {
         #expect(watched(firedAt: 10, readAt: 20) == nil)
         #expect(watched(firedAt: nil, readAt: nil) == nil)
@@ -133,7 +135,7 @@ import Testing
         #expect(watched(firedAt: 10, readAt: nil, change: false) == "no event without a change")
     }
 
-    @Test("A watch that was given up, or that may miss a change, need not fire")
+    @Test("The history checker does not require an event from a watch that was removed or is allowed to miss a change")
     func excusedWatches() {
         for isExcused in [true, false] {
             var script = Script()

@@ -48,7 +48,7 @@ import Testing
         return court
     }
 
-    @Test("What a right cluster reports is right")
+    @Test("The invariant checker accepts a correct run with a change of leader")
     func right() {
         var court = established()
         court.log(entry(1, 1), on: 2)
@@ -67,35 +67,37 @@ import Testing
         #expect(court.judge.view.leader == 1)
     }
 
-    @Test("One zxid for two transactions is found")
+    @Test("The invariant checker rejects two different transactions with the same zxid")
     func uniqueProposals() {
         var court = established()
         court.say(2, .logged(entry(1, 1, 2)))
         #expect(court.broken?.rule == "a zxid stands for one transaction behind one history")
     }
 
-    @Test("A transaction behind another history is found")
+    @Test("The invariant checker rejects a transaction that is logged without its predecessor")
     func holes() {
         var court = established()
         court.say(2, .logged(entry(1, 2)))
         #expect(court.broken?.rule == "a zxid stands for one transaction behind one history")
     }
 
-    @Test("Two leaders of one epoch are found")
+    @Test("The invariant checker rejects two leaders in one epoch")
     func twoLeaders() {
         var court = established()
         court.say(1, .activated(epoch: 1))
         #expect(court.broken?.rule == "one leader per epoch")
     }
 
-    @Test("A leader without a committed transaction is found")
+    @Test("The invariant checker rejects a leader that lacks a committed transaction")
     func incompleteLeader() {
         var court = established()
         court.say(2, .activated(epoch: 2))
         #expect(court.broken?.rule == "a leader has every committed transaction")
     }
 
-    @Test("A leader that begins late may lack what a later epoch has committed, and nothing else", arguments: [1, 2])
+    @Test(
+        "The invariant checker lets a late leader lack the commits of later epochs, but not those of earlier ones",
+        arguments: [1, 2])
     func lateLeader(server: Int) {
         var court = established()
         court.say(0, .activated(epoch: 3))
@@ -108,7 +110,7 @@ import Testing
         #expect(court.broken?.rule == (server == 1 ? nil : "a leader has every committed transaction"))
     }
 
-    @Test("An applied transaction that is not the committed one is found")
+    @Test("The invariant checker rejects a server that skips a committed transaction or serves an uncommitted one")
     func disagreement() {
         var court = established()
         court.say(2, .applied(zxid(1, 2), digest: nil))
@@ -122,14 +124,14 @@ import Testing
         #expect(court.broken?.rule == "applied histories agree")
     }
 
-    @Test("What is applied without being in the own history is found")
+    @Test("The invariant checker rejects a server that applies a transaction that it has not logged")
     func notOwn() {
         var court = established()
         court.say(2, .applied(zxid(1, 1), digest: 1))
         #expect(court.broken?.rule == "what is applied is in the server's own history")
     }
 
-    @Test("A commit without a quorum of disks is found")
+    @Test("The invariant checker rejects a commit that is not durable on a quorum")
     func commitTooEarly() {
         var court = established()
         court.log(entry(1, 3), on: 0)
@@ -138,14 +140,14 @@ import Testing
         #expect(court.broken?.rule == "a commit is durable on a quorum")
     }
 
-    @Test("An acknowledgement ahead of the disk is found")
+    @Test("The invariant checker rejects an acknowledgement of a transaction that is not yet durable")
     func acknowledgementTooEarly() {
         var court = established()
         court.say(1, .logged(entry(1, 3)), .acknowledged(through: zxid(1, 3)))
         #expect(court.broken?.rule == "an acknowledgement is durable")
     }
 
-    @Test("A start that has forgotten something durable is found, one that has forgotten the rest is not")
+    @Test("The invariant checker lets a restart lose unsynced transactions, but not durable ones")
     func forgetting() {
         var court = established()
         court.say(1, .logged(entry(1, 3)))
@@ -157,7 +159,7 @@ import Testing
         #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
-    @Test("Cutting what is committed is found, cutting what is not is right")
+    @Test("The invariant checker allows the truncation of uncommitted transactions, but not of committed ones")
     func cutting() {
         var court = established()
         court.log(entry(1, 3), on: 1)
@@ -167,7 +169,7 @@ import Testing
         #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
-    @Test("A snapshot stands for its leader's history; one that nobody has is found")
+    @Test("The invariant checker accepts a snapshot of the leader's history, and rejects one with an unknown zxid")
     func snapshots() {
         var court = established()
         court.say(2, .stoppedServing, .installed(through: zxid(1, 2)), .durable(through: zxid(1, 2)))
@@ -178,7 +180,7 @@ import Testing
         #expect(court.broken?.rule == "durable and committed data is never lost")
     }
 
-    @Test("A snapshot at the beginning of an epoch stands for what came before it")
+    @Test("The invariant checker treats a snapshot at the start of an epoch as containing all earlier commits")
     func snapshotAtEpoch() {
         var court = established()
         court.say(1, .activated(epoch: 2))
@@ -186,7 +188,7 @@ import Testing
         #expect(court.broken == nil)
     }
 
-    @Test("Different states after the same history are found")
+    @Test("The invariant checker rejects different state digests after the same history")
     func digests() {
         var court = established()
         court.log(entry(1, 1), on: 2)
@@ -194,7 +196,7 @@ import Testing
         #expect(court.broken?.rule == "equal histories give equal states")
     }
 
-    @Test("Epochs that go back, and histories adopted without a promise, are found")
+    @Test("The invariant checker rejects a falling accepted epoch, and a current epoch above the accepted one")
     func epochs() {
         var court = established()
         court.say(1, .acceptedEpoch(3), .acceptedEpoch(2))
@@ -204,7 +206,7 @@ import Testing
         #expect(court.broken?.rule == "epochs on disk only grow")
     }
 
-    @Test("An answer without a commit, or for another request, is found")
+    @Test("The invariant checker rejects a reply whose zxid is uncommitted or belongs to another request")
     func answers() {
         var court = established()
         court.log(entry(1, 3), on: 0)
@@ -215,7 +217,7 @@ import Testing
         #expect(court.broken?.rule == "an answered write is committed")
     }
 
-    @Test("A request that is carried out twice is found")
+    @Test("The invariant checker rejects a request that is committed twice")
     func twice() {
         var court = established()
         court.log(entry(1, 3, cxid: 102), on: 0, 1)
@@ -223,7 +225,7 @@ import Testing
         #expect(court.broken?.rule == "a request is carried out once")
     }
 
-    @Test("The end of a session whose client still believes in it is found")
+    @Test("The invariant checker rejects the end of a session that its client still considers valid")
     func holds() {
         let session = SessionID(rawValue: 9)
         for (until, isBroken) in [(Int64(1_000), true), (0, false)] {
@@ -235,7 +237,7 @@ import Testing
         }
     }
 
-    @Test("A client that begins to believe in a session that has ended is found; one that gave it up is not")
+    @Test("The invariant checker rejects a client that relies on an ended session, but not one that released it first")
     func lateHolds() {
         let session = SessionID(rawValue: 9)
         var court = established()

@@ -24,7 +24,7 @@ private enum RegisterSpecification: SequentialSpecification {
     private typealias Search = LinearizabilitySearch<RegisterSpecification>
     private typealias Operation = Search.Operation
 
-    @Test("Concurrent operations may take effect in either order")
+    @Test("The linearizability checker lets concurrent writes take effect in either order")
     func concurrent() {
         for seen in [1, 2] {
             let verdict = Search().judge([
@@ -36,7 +36,7 @@ private enum RegisterSpecification: SequentialSpecification {
         }
     }
 
-    @Test("A stale read is found")
+    @Test("The linearizability checker rejects a stale read")
     func staleRead() {
         let verdict = Search().judge([
             Operation(.write(1), askedAt: 1, response: .done(true), answeredAt: 2),
@@ -45,7 +45,7 @@ private enum RegisterSpecification: SequentialSpecification {
         #expect(verdict == .notLinearizable)
     }
 
-    @Test("An operation without an answer may have happened, or not, or much later")
+    @Test("The linearizability checker lets an unanswered write take effect at any later time or never, but not revert")
     func unknown() {
         for (first, second, verdict) in [
             (0, 1, Search.Verdict.linearizable), (1, 1, .linearizable), (0, 0, .linearizable), (1, 0, .notLinearizable),
@@ -59,7 +59,7 @@ private enum RegisterSpecification: SequentialSpecification {
         }
     }
 
-    @Test("A search that takes too long says so")
+    @Test("The linearizability checker returns undecided when its search exceeds the step limit")
     func undecided() {
         let operations = (0..<12).map {
             Operation(.write($0), askedAt: 1, response: .done(true), answeredAt: 100)
@@ -68,7 +68,7 @@ private enum RegisterSpecification: SequentialSpecification {
         #expect(Search(stepLimit: 50).judge(operations + [impossible]) == .undecided)
     }
 
-    @Test("Random small histories are judged as by trying every order")
+    @Test("The linearizability checker agrees with a brute-force search on small random histories")
     func againstAllOrders() {
         var random = SeededRandom(seed: 11)
         var verdicts = Set<Bool>()

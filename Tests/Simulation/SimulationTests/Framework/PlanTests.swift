@@ -3,7 +3,7 @@ import ConclaveSimulator
 import Testing
 
 @Suite struct FaultPlanTests {
-    @Test("A plan depends on its seed alone, is in order and within its limits")
+    @Test("A fault plan depends only on its seed, is sorted by time, and stays within its limits")
     func drawing() {
         for seed in 0..<UInt64(200) {
             let plan = FaultPlan.drawn(seed: seed, profile: .everything, safetyMilliseconds: 5_000)
@@ -16,7 +16,7 @@ import Testing
         #expect(FaultPlan.drawn(seed: 1, profile: .none, safetyMilliseconds: 5_000) == .none)
     }
 
-    @Test("Seeds differ in the kinds of faults that they use, and all kinds are used")
+    @Test("Fault plans of different seeds use different subsets of the fault kinds, and together use all kinds")
     func swarm() {
         let kinds = (0..<UInt64(200)).map { seed in
             Set(FaultPlan.drawn(seed: seed, profile: .everything, safetyMilliseconds: 10_000).faults.map(\.kind))
@@ -25,7 +25,7 @@ import Testing
         #expect(kinds.reduce(into: []) { $0.formUnion($1) } == Set(FaultProfile.everything.kinds))
     }
 
-    @Test("A plan is reduced to the faults that are needed")
+    @Test("The reducer shrinks a failing plan to the faults that are needed for the failure")
     func reducing() {
         let faults = (0..<40).map {
             PlannedFault(.kill, atMilliseconds: $0, lastsMilliseconds: 1, target: .leader, choice: UInt64($0))
@@ -39,7 +39,7 @@ import Testing
         #expect(runs < 120)
     }
 
-    @Test("A reduction stops after its number of runs")
+    @Test("The plan reducer stops at its limit of runs")
     func reducingIsBounded() {
         let faults = (0..<40).map {
             PlannedFault(.kill, atMilliseconds: $0, lastsMilliseconds: 1, target: .leader, choice: 0)
@@ -52,7 +52,7 @@ import Testing
         #expect(runs == 10)
     }
 
-    @Test("Every kind of fault belongs to a group, and profiles are found by their names")
+    @Test("Every fault kind belongs to exactly one group, and every fault profile is found by its name")
     func groups() {
         let groups = FaultKind.network + FaultKind.processes + FaultKind.disks + FaultKind.clocks + FaultKind.damage
         #expect(groups.count == FaultKind.allCases.count)

@@ -3,7 +3,7 @@ import ConclaveSimulator
 import Testing
 
 @Suite struct SimulatedTimeTests {
-    @Test("Events come by time, and at one time in the order of their planning")
+    @Test("The event queue returns events by time, and simultaneous events in the order in which they were added")
     func eventOrder() {
         var random = SeededRandom(seed: 1)
         var queue = EventQueue()
@@ -22,7 +22,7 @@ import Testing
         #expect(queue.next() == nil)
     }
 
-    @Test("Events that come and go between each other keep their order")
+    @Test("The event queue keeps its order when insertions and removals are interleaved")
     func interleaved() {
         var random = SeededRandom(seed: 2)
         var queue = EventQueue()
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test("An event that is put off keeps its place among those of its new time")
+    @Test("A postponed event keeps its original insertion order among the events at its new time")
     func postponing() throws {
         var queue = EventQueue()
         queue.plan(.timer, 1, stamp: 0, at: 10)
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test(
-        "A clock shows a deadline at the first moment that the conversion names",
+        "A drifting clock converts a deadline to the first simulated time at which it shows that deadline",
         arguments: [0, 1, -1, 137, -20_000, 500_000, -500_000])
     func clockInverse(drift: Int64) {
         var random = SeededRandom(seed: 3)
@@ -69,7 +69,7 @@ import Testing
         #expect(clock.instant(at: clock.time(of: deadline)) >= deadline)
     }
 
-    @Test("A change of rate does not make a clock jump, and what is too far off never comes")
+    @Test("A simulated clock does not jump when its drift changes, and never reaches the distant future")
     func clockContinuity() {
         var clock = SimulatedClock(shown: 5, driftPartsPerMillion: 10_000)
         let before = clock.instant(at: 1_000_000)
@@ -79,7 +79,7 @@ import Testing
         #expect(clock.time(of: .start) <= 1_000_000)
     }
 
-    @Test("Draws stay within their limits and reach them")
+    @Test("Random integers cover exactly their range, and random magnitudes are spread logarithmically within theirs")
     func draws() {
         var random = SeededRandom(seed: 4)
         let numbers = (0..<4_000).map { _ in random.between(-3...3) }

@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(
-        "A server and its client die and restart together, and a surviving session file ends the old session",
+        "A replica's server and client crash and restart together, and a surviving session file ends the old session",
         arguments: [(FaultKind.kill, true), (.killClient, true), (.powerLoss, false), (.emptyDisk, false)])
     func crash(_ kind: FaultKind, keepsFile: Bool) throws {
         var run = replicas([fault(kind)])
@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test(
-        "A server whose disk has failed starts again, while its client keeps running",
+        "A replica's server restarts after a disk failure, while its client keeps running",
         arguments: [FaultKind.failDisk, .fillDisk])
     func failedDisk(_ kind: FaultKind) {
         var run = replicas([fault(kind)])
@@ -55,7 +55,9 @@ import Testing
         #expect(run.world.processes[3].incarnation == 1)
     }
 
-    @Test("A server and its client pause together", arguments: [FaultKind.pause, .pauseClient])
+    @Test(
+        "A simulated pause stops a replica's server and its client together",
+        arguments: [FaultKind.pause, .pauseClient])
     func pause(_ kind: FaultKind) {
         var run = replicas([fault(kind, milliseconds: 500)])
         run.advance(milliseconds: 1_100)
@@ -64,7 +66,7 @@ import Testing
     }
 
     @Test(
-        "A partition leaves a server and its client only each other",
+        "A simulated partition cuts a replica's server and client off from all processes except each other",
         arguments: [FaultKind.isolate, .isolateFromServers, .isolateClient])
     func partition(_ kind: FaultKind) {
         var run = replicas([fault(kind, milliseconds: 500)])
@@ -72,7 +74,9 @@ import Testing
         for process in [0, 3] { #expect((0..<6).filter { !run.world.reach.isCut(process, $0) } == [0, 3]) }
     }
 
-    @Test("Replicas recover a minority of lost volumes", arguments: [(3, 1), (5, 2)])
+    @Test(
+        "Replicas recover their data from the leader when a minority of them lose their volumes",
+        arguments: [(3, 1), (5, 2)])
     func lostMinority(count: Int, lost: Int) {
         var run = replicas((0..<lost).map { fault(.emptyDisk, server: $0) }, count: count)
         let report = run.run()
@@ -81,7 +85,9 @@ import Testing
         #expect(report.tallies["terms of singletons", default: 0] > 0)
     }
 
-    @Test("Two empty replicas begin a second history only if they do not wait for the third", arguments: [true, false])
+    @Test(
+        "Two of three replicas with lost volumes start a new history only if they do not wait for the third",
+        arguments: [true, false])
     func lostMajority(isGuarded: Bool) {
         let faults = [fault(.kill, server: 2, milliseconds: 2_000), fault(.emptyDisk), fault(.emptyDisk, server: 1)]
         var run = replicas(faults, isGuarded: isGuarded)
@@ -90,7 +96,9 @@ import Testing
         #expect(report.tallies["runs that need an operator"] == (isGuarded ? 1 : nil))
     }
 
-    @Test("An empty replica begins no history with a member that crashed during the first start", arguments: [0, 2])
+    @Test(
+        "An empty replica and a member that crashed during the first start elect no leader until the data is back",
+        arguments: [0, 2])
     func neverJoined(latecomer: Int) {
         var run = replicas([])
         run.begin()
@@ -112,7 +120,7 @@ import Testing
         #expect(run.world.view.leader != nil)
     }
 
-    @Test("Rolling deploys add, remove and rename members while servers crash, and the last list comes into force")
+    @Test("Rolling deploys that add, remove and rename members take effect safely while servers crash")
     func rollouts() {
         let sweep = ClusterSweep(.crashes, servers: .init(), clients: .init()) { seed in
             var options = SimulationOptions(seed: seed)
@@ -127,7 +135,7 @@ import Testing
         }
     }
 
-    @Test("The judge of rollouts notices a reused id, a second list of one version, and a list that nobody deployed")
+    @Test("The rollout checker rejects a reused server id, two member lists of one version, and an undeployed list")
     func rolloutJudge() {
         func rule(after lists: (version: Int64, hosts: [Int64: Int])...) -> String? {
             var rollout = Rollout(seed: 1)
@@ -142,7 +150,7 @@ import Testing
         #expect(rule(after: (5, [1: 0, 2: 1])) == "only a deployed list comes into force")
     }
 
-    @Test("Locks and singletons keep their promises while replicas crash and lose volumes")
+    @Test("Locks and singletons keep their guarantees while embedded replicas crash and lose volumes")
     func seeds() {
         let report = RecipeSweep.embedded(.crashes, families: [.lock, .election]).run(1...Replay.seedCount(orElse: 4))
         for failure in report.failures { #expect(failure.violation == nil, "seed \(failure.options.seed)") }

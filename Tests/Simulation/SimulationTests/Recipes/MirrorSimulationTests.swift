@@ -9,7 +9,7 @@ import Testing
         .services(.everything, families: [.subtreeMirror], planted: planted)
     }
 
-    @Test("mirrors keep their promises under faults")
+    @Test("Subtree mirrors keep their guarantees under simulated faults")
     func promises() {
         let report = sweep().run(1...3)
         #expect(report.failures.isEmpty)
@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(
-        "a mirror that misses events, or writes without its fence, is found",
+        "The simulator finds a mirror that misses events or writes without fencing",
         arguments: [(RecipeBug.sleepsOn, "is no state since"), (.writesBlindly, "past the fence")])
     func found(_ bug: RecipeBug, _ finding: String) throws {
         let violation = try #require(sweep(planted: bug).run(1...100, stopsAtFailure: true).failures.first?.violation)

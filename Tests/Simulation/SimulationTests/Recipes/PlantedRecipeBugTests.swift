@@ -12,7 +12,9 @@ import Testing
         .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone, .forgesReceipt,
     ]
 
-    @Test("a planted mistake is found", arguments: quick.map(\.rawValue))
+    @Test(
+        "The simulator finds each of the quickly detected bugs planted in recipes within a hundred seeds",
+        arguments: quick.map(\.rawValue))
     func found(_ name: String) throws {
         let bug = try #require(RecipeBug(rawValue: name))
         let sweep = RecipeSweep.recipes(.everything, families: bug.families, planted: bug, safetyMilliseconds: 3_000)

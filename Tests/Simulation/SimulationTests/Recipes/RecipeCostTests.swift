@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test(
-        "a hold without rivals costs three requests at most, release included",
+        "Acquiring and releasing an uncontended lock or leadership costs at most three requests",
         arguments: [(RecipeFamily.lock, 3), (.election, 3), (.readWrite, 3), (.firstCome, 2)])
     func alone(_ family: RecipeFamily, _ limit: Int) throws {
         let run = try Self.run(family, clients: 1, actors: 1)
@@ -64,7 +64,7 @@ import Testing
         #expect(Self.requests(client) <= client.grants * limit + 1)
     }
 
-    @Test("a release tells its holder and one waiter, whatever their number", arguments: [2, 16])
+    @Test("Releasing a lock notifies at most the holder and one waiter, however many clients wait", arguments: [2, 16])
     func herd(_ waiters: Int) throws {
         let run = try Self.run(.lock, clients: 2, actors: waiters / 2)
         let clients = run.clients.compactMap(\.self)
@@ -75,7 +75,9 @@ import Testing
         #expect(told > grants / 2)
     }
 
-    @Test("a contended lock uses all three shortcuts, and none when they are switched off", arguments: [false, true])
+    @Test(
+        "A contended lock uses all three optimisations, and none of them when they are switched off",
+        arguments: [false, true])
     func shortcuts(areOff: Bool) throws {
         let (run, report) = try Self.run(.lock, clients: 2, actors: 8, hasPlainLocks: areOff)
         // The record has a short listing as an `exists` of the lock's parent.

@@ -7,7 +7,7 @@ import Testing
 /// Recipes as they ship, on real servers under faults, a few seeds of each kind; `simulate --recipes all`
 /// runs as many as one likes.
 @Suite(.aside) struct RecipeSimulationTests {
-    @Test("no promise of a recipe is broken under faults", arguments: FaultProfile.all.map(\.name))
+    @Test("Recipes keep their guarantees under each fault profile", arguments: FaultProfile.all.map(\.name))
     func promises(_ name: String) throws {
         let profile = try #require(FaultProfile.named(name))
         let report = RecipeSweep.recipes(profile, safetyMilliseconds: 1_500).run(1...2)
@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(
-        "locks keep their promises without shortcuts",
+        "Locks, elections and semaphores keep their guarantees with the lock's optimisations switched off",
         arguments: [RecipeFamily.lock, .readWrite, .election, .semaphore])
     func plainLocks(_ family: RecipeFamily) {
         let sweep = RecipeSweep.recipes(.everything, families: [family], safetyMilliseconds: 1_500)
@@ -36,7 +36,7 @@ import Testing
         #expect(report.tallies["grants by receipt", default: 0] == 0)
     }
 
-    @Test("recipes go on with the next session of their client, and keep their promises")
+    @Test("Locks, groups and services keep their guarantees when their client replaces an ended session")
     func sessions() throws {
         let profile = try #require(FaultProfile.named("absences"))
         let sweep = RecipeSweep.recipes(profile, families: [.lock, .group, .services])
@@ -49,7 +49,7 @@ import Testing
         #expect(hasReplacedSession)
     }
 
-    @Test("holders that stall write after newer ones without a fence, and never with one")
+    @Test("Without fencing, a stalled lock holder writes after a newer holder; with fencing, its write is refused")
     func stalledHolders() {
         let report = RecipeSweep.recipes(.everything, families: [.lock], safetyMilliseconds: 3_000).run(5...8)
         #expect(report.failures.isEmpty)

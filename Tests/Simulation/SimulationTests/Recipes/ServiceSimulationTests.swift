@@ -44,7 +44,9 @@ import Testing
         .services(.everything, families: families, planted: planted)
     }
 
-    @Test("a recipe keeps its promises in the life of a service", arguments: cases)
+    @Test(
+        "A recipe that a simulated service uses keeps its guarantees under faults, and reaches the targeted scenario",
+        arguments: cases)
     func promises(_ tried: Case) {
         let sweep = Self.sweep([tried.family])
         let hasHappened = (tried.first..<tried.first + 30).contains { seed in
@@ -56,7 +58,7 @@ import Testing
     }
 
     @Test(
-        "a planted mistake is found by the judge that is there for it",
+        "A bug planted in a simulated service is reported as a violation of the expected guarantee",
         arguments: [
             (RecipeBug.leavesContainer, RecipeFamily.configuration, "what was acknowledged stays", 6 as UInt64),
             (.downgradeEndsScope, .changingLock, "S5: windows of holders do not overlap", 8),

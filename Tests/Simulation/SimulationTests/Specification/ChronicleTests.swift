@@ -23,12 +23,12 @@ import Testing
         return nil
     }
 
-    @Test("An epoch has one leader")
+    @Test("The ZAB model rejects a second leader for an epoch")
     func leadership() throws {
         #expect(try brokenRule { try $0.begin(epoch: 2, leader: 1, history: History.Mark()) } == "Leadership")
     }
 
-    @Test("What is delivered was proposed, in that order, and is the same everywhere")
+    @Test("The ZAB model rejects deliveries that were never proposed, are out of order, or differ between servers")
     func deliveries() throws {
         let cases: [([History], String?)] = [
             ([Self.history((1, 1)), Self.history((1, 1))], nil),
@@ -42,7 +42,9 @@ import Testing
         }
     }
 
-    @Test("An established leader has what earlier epochs deliver, whichever comes first", arguments: [true, false])
+    @Test(
+        "The ZAB model rejects an established leader that lacks an earlier epoch's delivery, whichever came first",
+        arguments: [true, false])
     func primaryIntegrity(_ isEstablishedFirst: Bool) throws {
         let broken = try brokenRule {
             if isEstablishedFirst { try $0.establish(epoch: 2) }

@@ -21,7 +21,7 @@ import Testing
         return simulation.run()
     }
 
-    @Test("A trace with a change of leader is accepted, and is the same without the checker")
+    @Test("The ZAB checker accepts a run with a change of leader, and does not alter its trace")
     func accepted() {
         let report = Self.run([.powerLoss])
         #expect(report.violation == nil)
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test(
-        "A planted bug is rejected at the action that it breaks",
+        "The ZAB checker rejects a planted bug at the protocol action that the bug violates",
         arguments: [
             (PlantedBug.countsItselfAsQuorum, "LeaderProcessFOLLOWERINFO"), (.commitsAtOnce, "LeaderProcessACK"),
             (.electsTheStale, "FollowerProcessLEADERINFO"), (.forgetsCurrentEpoch, "NodeStart"),
@@ -46,9 +46,9 @@ import Testing
         Issue.record("the bug is not found")
     }
 
-    @Test("Without checker and judges nobody notices a planted bug")
+    @Test("A planted bug goes unreported when the ZAB checker and the simulator's own checkers are switched off")
     func unnoticed() { #expect(Self.run([], .commitsAtOnce, checks: false).violation == nil) }
 
-    @Test("A trace with a damaged disk counts as left out")
+    @Test("The ZAB checker counts a run with a damaged disk as left out, not as accepted")
     func leftOut() { #expect(Self.run([.flipBit]).tallies == [SpecificationChecker.Tally.leftOut.rawValue: 1]) }
 }

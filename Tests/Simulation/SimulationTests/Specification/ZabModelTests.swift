@@ -54,11 +54,11 @@ import Testing
         brokenRule(trace + steps.map { ("", server, $0) })
     }
 
-    @Test("The whole trace is accepted")
+    @Test("The ZAB model accepts a correct trace in which two of three servers commit one transaction")
     func whole() { #expect(Self.brokenRule(Self.trace) == nil) }
 
     @Test(
-        "A server that does not wait for a step is rejected",
+        "The ZAB model rejects a server that proceeds before a required message or disk write",
         arguments: [
             ("FOLLOWERINFO received", "LeaderProcessFOLLOWERINFO"), ("offer stored", "LeaderProcessACKEPOCH"),
             ("LEADERINFO received", "FollowerProcessLEADERINFO"), ("promise stored", "FollowerProcessLEADERINFO"),
@@ -73,7 +73,7 @@ import Testing
         #expect(Self.brokenRule(Self.trace.filter { $0.name != name }) == rule)
     }
 
-    @Test("A crash may lose what was only ordered, and nothing that was stored")
+    @Test("The ZAB model lets a crash lose a pending disk write, but not a completed one")
     func crash() {
         let second = Zxid(epoch: 1, counter: 2)
         for (last, rule) in [(second, nil), (Self.first, nil), (Self.begin, "NodeStart")] {
@@ -82,7 +82,7 @@ import Testing
         }
     }
 
-    @Test("Nobody skips a zxid, commits twice, speaks in a role that has ended, or cuts the log unasked")
+    @Test("The ZAB model rejects a skipped zxid, a double commit, a message from an ended role and an unrequested cut")
     func outOfTurn() {
         let commit = ServerStep.sent(QuorumPacket(.commit, zxid: Self.first).bytes, 7, dialled: nil)
         let third = ServerStep.ordered(.transaction(Zxid(epoch: 1, counter: 3), body: []))
@@ -92,14 +92,14 @@ import Testing
         #expect(Self.brokenRule(then: .ordered(.cut(behind: .zero)), of: 1) == "FollowerProcessSyncMessage")
     }
 
-    @Test("A trace must not end before every server is in broadcast")
+    @Test("The ZAB model rejects a trace that ends before every server has reached the broadcast phase")
     func progress() throws {
         var checker = SpecificationChecker(ZabModel(ClusterOptions(SimulationOptions(seed: 1))))
         for line in Self.trace { try checker.take(line.step, of: line.server) }
         #expect(throws: Rejection("Progress", "server 3 ends in election")) { try checker.conclude() }
     }
 
-    @Test("Only a server that has caught up may answer a sync")
+    @Test("The ZAB model lets only a server that has caught up answer a sync")
     func sync() {
         var (request, header, reply) = (ByteWriter(), ByteWriter(), ByteWriter())
         request.writeBuffer([UInt8](repeating: 0, count: 45))

@@ -10,7 +10,7 @@ import ToolFixtures
 
 /// `members`, `progress` and `commands` against a server, as scripts see them.
 @Suite("conclave members, progress and commands", .live)
-struct GroupToolTests {
+struct MembersProgressAndCommandsToolTests {
     /// Waits until a tool that runs has written so many lines.
     static func lines(_ tool: ToolFixture, _ count: Int) async throws -> [String] {
         try await until { tool.output.text.split(separator: "\n").count >= count }

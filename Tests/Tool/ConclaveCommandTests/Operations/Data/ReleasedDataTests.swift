@@ -14,7 +14,7 @@ struct ReleasedDataTests {
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
-            path: "../../Vectors/releases/" + name)
+            path: "../../../../Vectors/releases/" + name)
         let folder = try TemporaryDirectory(prefix: "conclave")
         defer { folder.remove() }
         try copyFolder(stored.standardized.path, to: folder.path + "/copy")

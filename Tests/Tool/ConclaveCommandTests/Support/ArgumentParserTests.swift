@@ -4,7 +4,7 @@ import ConclaveCore
 import Testing
 
 @Suite("Command line arguments")
-struct ArgumentTests {
+struct ArgumentParserTests {
     private let timeout = OptionSpecification("--timeout", short: "-t", value: "DURATION", help: "how long to wait")
     private let json = OptionSpecification("--json", help: "for scripts")
     private let auth = OptionSpecification("--auth", value: "AUTH", repeats: true, help: "who you are")

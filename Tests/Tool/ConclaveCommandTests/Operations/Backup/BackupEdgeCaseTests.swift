@@ -76,7 +76,7 @@ private struct Scene {
 }
 
 @Suite("Backup and restore over the network, and with unusual folders", .live)
-struct BackupMishapTests {
+struct BackupEdgeCaseTests {
     private var files: FileManager { .default }
 
     @Test(

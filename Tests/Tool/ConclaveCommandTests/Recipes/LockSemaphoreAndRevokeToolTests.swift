@@ -8,7 +8,7 @@ import TestLanes
 import Testing
 
 @Suite("conclave lock, semaphore and revoke", .live, .runs(.conclave))
-struct HoldToolTests {
+struct LockSemaphoreAndRevokeToolTests {
     @Test("`revoke` refuses an election, and leaves the leader's node untouched")
     func revokeElection() async throws {
         try await withServer { server in

@@ -9,7 +9,7 @@ import TestLanes
 import Testing
 
 @Suite("Options that all commands share, and conclave inspect", .live)
-struct OneToolTests {
+struct OptionsAndInspectTests {
     private let commands = Tool.commands.map { $0.specification }
 
     @Test("An option has the same short form in every command, and no two options of a command share a short form")

@@ -5,9 +5,9 @@ import Testing
 
 /// `conclave log` and `conclave snapshot` over files that Apache's server wrote.
 @Suite("conclave log and snapshot", .live)
-struct StoredFileTests {
+struct LogAndSnapshotToolTests {
     private let vectors = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
+        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
         .appending(path: "Vectors")
     private let tool = ToolFixture()
 

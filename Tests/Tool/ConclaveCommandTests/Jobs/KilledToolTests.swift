@@ -9,7 +9,7 @@ import TestLanes
 import Testing
 
 @Suite("A killed tool or job guard, with real processes", .live, .runs(.conclave), .enabled(if: isLinux))
-struct DeadToolTests {
+struct KilledToolTests {
     /// A tool whose job runs. Its session takes 40 s to expire.
     private struct Holder {
         let tool: ChildProcess

@@ -11,7 +11,7 @@ import TestLanes
 import Testing
 
 @Suite("Backup and restore, end to end", .live)
-struct BackupToolTests {
+struct BackupAndRestoreTests {
     /// A lock's token, an id from nodes and an id from a block.
     private func draw(_ client: ZooKeeperClient) async throws -> [Int64] {
         [

@@ -12,7 +12,7 @@ import ToolFixtures
 
 /// The rules of input and output. `Tests/Interop/run streams` tries them on every command, with real descriptors.
 @Suite("Input and output of the tool", .live)
-struct StreamTests {
+struct InputOutputTests {
     /// Takes so many bytes, and then fails.
     private final class FullSink: Console.Sink {
         private let room: Mutex<Int>

@@ -7,7 +7,7 @@ import Testing
 
 /// `schedule` and `agree` against a server, as scripts see them.
 @Suite("conclave schedule and agree", .live, .runs(.conclave))
-struct DutyToolTests {
+struct ScheduleAndAgreeToolTests {
     @Test("`schedule` continues after a failed run and ends on SIGTERM, and `inspect` lists both runs")
     func schedule() async throws {
         try await withServer { server in

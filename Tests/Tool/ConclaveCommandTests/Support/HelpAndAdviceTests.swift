@@ -10,7 +10,7 @@ import TestLanes
 import Testing
 
 /// The tool's examples, and its answers to common mistakes.
-@Suite(.live) struct AdviceTests {
+@Suite(.live) struct HelpAndAdviceTests {
     @Test("The help of every command shows an example of that command directly below its summary")
     func examples() async {
         for name in Tool.commands.map({ $0.specification.name }) {

@@ -9,7 +9,7 @@ import Testing
 @testable import ConclaveCommandKit
 @testable import ConclaveServer
 
-@Suite("A server's files over the admin port", .live) struct ServedFilesTests {
+@Suite("A server's files over the admin port", .live) struct RemoteFilesTests {
     private func remote(_ admin: WatchedServer) throws -> (files: RemoteFiles, folder: String) {
         let files = try RemoteFiles(
             try #require(AdminAddress("http://127.0.0.1:\(admin.port)")),

@@ -7,7 +7,7 @@ import TestLanes
 import Testing
 
 @Suite("Operating schedules, agreements and configurations with the tool", .live, .runs(.conclave))
-struct OperatedToolTests {
+struct ScheduleAgreeAndConfigOperationTests {
     @Test("`schedule next` needs no server, and prints due times in the time zone of the cron expression")
     func next() async {
         let times = "CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 30 2 * * *"

@@ -12,7 +12,7 @@ import Testing
 /// Commands that run others, as processes of their own: what becomes of a job when somebody is killed, and how the tool
 /// ends.
 @Suite("Jobs and signals, with real processes", .live, .runs(.conclave))
-struct JobToolTests {
+struct JobSupervisionTests {
     /// Starts the tool in a group of its own.
     private func start(
         _ server: ZooKeeperServer, _ words: [String], by starter: [String] = [], _ environment: [String: String] = [:]

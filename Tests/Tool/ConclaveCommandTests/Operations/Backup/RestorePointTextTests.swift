@@ -4,7 +4,7 @@ import ConclaveCore
 import Testing
 
 @Suite("Parsing restore points")
-struct MomentTextTests {
+struct RestorePointTextTests {
     /// 2026-12-25 18:20:22 UTC, a Friday.
     private static let second: Int64 = 1_798_222_822_000
 

@@ -9,7 +9,7 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite struct TopTests {
+@Suite struct TopToolTests {
     private func answer(_ mode: String, _ zxid: String, received: Int, latency: String = "1.25") -> WordProbe.Answer {
         .text("Latency min/avg/max: 0/\(latency)/9\nReceived: \(received)\nZxid: 0x\(zxid)\nMode: \(mode)\n")
     }

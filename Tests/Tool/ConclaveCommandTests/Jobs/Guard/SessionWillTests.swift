@@ -4,7 +4,7 @@ import ConclaveCore
 import Testing
 
 @Suite("Closing the session of a tool that has died")
-struct WillTests {
+struct SessionWillTests {
     private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: milliseconds) }
 
     private func will(

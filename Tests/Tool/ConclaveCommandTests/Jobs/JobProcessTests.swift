@@ -10,7 +10,7 @@ import Testing
 import ToolFixtures
 
 @Suite("Starting, signalling and stopping a job", .live, .runs(.conclave))
-struct ProcessTests {
+struct JobProcessTests {
     private func start(
         _ words: [String], environment: [String: String] = ["PATH": "/usr/bin:/bin"], input: [UInt8]? = nil
     ) async throws(ToolFailure) -> Job {

@@ -6,7 +6,7 @@ import Testing
 
 /// The scripts for the Tab key, run by the shells for which they are made.
 @Suite("Tab completion scripts for bash, zsh and fish", .aside)
-struct CompletionTests {
+struct CompletionScriptTests {
     /// A shell that is installed, with what makes it say what a script offers for lines that it reads.
     struct Shell: CustomTestStringConvertible {
         let name: String

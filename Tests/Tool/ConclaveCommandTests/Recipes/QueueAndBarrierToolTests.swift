@@ -9,7 +9,7 @@ import ToolFixtures
 
 /// Queues and barriers on the command line.
 @Suite("conclave queue and barrier", .live, .runs(.conclave))
-struct GatheringToolTests {
+struct QueueAndBarrierToolTests {
     @Test("`queue` puts, lists, counts and takes items in order, and exits with 4 if the queue is empty or full")
     func queue() async throws {
         try await withServer { server in

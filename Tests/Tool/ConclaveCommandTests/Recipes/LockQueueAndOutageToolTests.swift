@@ -12,7 +12,7 @@ import ToolFixtures
 
 /// What commands for scripts promise when something goes wrong.
 @Suite("Lock options, outages and binary values in the tool", .live, .runs(.conclave))
-struct PromiseToolTests {
+struct LockQueueAndOutageToolTests {
     @Test("`lock --at-least` keeps the lock for the given time after a short command, and then releases it")
     func atLeast() async throws {
         try await withServer { server in
@@ -104,7 +104,7 @@ struct PromiseToolTests {
         let client = try await ZooKeeperClient.connect(to: servers)
         try await client.waitForChildren(1, of: "/m")
         await client.close()
-        for tool in tools[1...] { _ = try await GroupToolTests.lines(tool, 1) }
+        for tool in tools[1...] { _ = try await MembersProgressAndCommandsToolTests.lines(tool, 1) }
         await first.stop()
         // `elect` reports only that its term is lost, so the test does not wait for its notice.
         for tool in tools[1...] {
@@ -112,7 +112,7 @@ struct PromiseToolTests {
         }
         let second = try await ZooKeeperServer.start(configuration)
         #expect(await console.run("commands", "publish", "/c", "two").status == 0)
-        for tool in tools[1...] { _ = try await GroupToolTests.lines(tool, 2) }
+        for tool in tools[1...] { _ = try await MembersProgressAndCommandsToolTests.lines(tool, 2) }
         for tool in tools[1...] { try await until { tool.errors.text.contains("connected again") } }
         #expect(tools[3].output.text == "one\ntwo\n")
         try await until { await console.run("inspect", "/m").output.contains("held by") }

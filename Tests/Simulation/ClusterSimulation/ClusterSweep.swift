@@ -3,7 +3,7 @@ import ConclaveSimulator
 /// Clusters of the product, one for each seed.
 package typealias ClusterSweep = SeedSweep<ReplicaServer, WorkloadClient>
 
-/// The same with clients that move all the time.
+/// Clusters of the product whose clients keep moving between servers.
 package typealias MovingSweep = SeedSweep<ReplicaServer, MovingClient>
 
 /// Clusters whose clients behave like Curator and kazoo. The servers need ``ReplicaServer/Setup/hasForeignParties``.

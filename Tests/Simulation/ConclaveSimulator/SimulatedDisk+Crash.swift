@@ -1,23 +1,23 @@
 import ConclaveCore
 
-/// What a crash leaves of what was not synced.
+/// How much of the unsynced data survives a crash.
 package enum Survival: CaseIterable, Equatable, Sendable {
-    /// Power failure before anything was written.
+    /// Nothing survives, as if the power had failed before anything was written.
     case nothing
-    /// The process died, or everything was just written.
+    /// Everything survives, as if only the process had died or all data had just been written out.
     case everything
-    /// Some sectors, some sizes, some names, chosen at random.
+    /// A random selection of sectors, file sizes and directory entries survives.
     case some
-    /// All bytes, no names.
+    /// The contents of files survive, but changes to directories do not.
     case bytesOnly
-    /// All names, no bytes: files have the sizes of before or after, and zeros.
+    /// Changes to directories survive, but the contents do not. A file has its old or its new size, padded with zeros.
     case namesOnly
-    /// The process died, but the machine lives: everything can be read, nothing is synced.
+    /// The process died, but the machine keeps running. Everything can still be read, but nothing more has been synced.
     case processOnly
 }
 
 extension SimulatedDisk {
-    /// The disk as the next start finds it, without faults asked for and with all counters at zero.
+    /// Returns the disk as the next start finds it, with no injected faults pending and all counters at zero.
     package func afterCrash(_ survival: Survival, seed: UInt64) -> SimulatedDisk {
         var next = self
         next.reset()
@@ -37,11 +37,11 @@ extension SimulatedDisk {
         return next
     }
 
-    /// As a start after a clean end finds it: everything is certain.
+    /// Returns the disk as a start finds it after a clean shutdown, when everything is durable.
     package func afterCleanEnd() -> SimulatedDisk { afterCrash(.everything, seed: 0) }
 
     private mutating func dropUnreachable() {
-        // What lies in a folder that was lost is lost.
+        // The contents of a lost folder are lost with it.
         var lost = true
         while lost {
             let before = durableFolders.count
@@ -93,7 +93,7 @@ extension SimulatedDisk {
     /// The paths of all files, sorted.
     package var paths: [String] { names.keys.sorted() }
 
-    /// Makes or replaces a file, for certain, with the folders above it.
+    /// Durably creates or replaces a file, together with its parent folders.
     package mutating func put(_ bytes: [UInt8], at path: String) {
         let name = Self.normal(path)
         var folder = Self.parent(of: name)
@@ -107,7 +107,7 @@ extension SimulatedDisk {
         durableNames[name] = inodes.count - 1
     }
 
-    /// Takes a file away, for certain.
+    /// Durably removes a file.
     package mutating func lose(_ path: String) {
         names[Self.normal(path)] = nil
         durableNames[Self.normal(path)] = nil
@@ -120,7 +120,7 @@ extension SimulatedDisk {
         put(bytes, at: path)
     }
 
-    /// Cuts a file.
+    /// Truncates a file.
     package mutating func cut(_ path: String, to size: Int) {
         guard let bytes = contents(of: path) else { return }
         put(Array(bytes.prefix(size)), at: path)

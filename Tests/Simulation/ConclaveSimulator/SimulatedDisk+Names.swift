@@ -1,4 +1,4 @@
-/// Names: which folder a change concerns, and how it becomes certain.
+/// Directory entries: which folder a change belongs to, and how the change becomes durable.
 extension SimulatedDisk {
     func concerns(_ change: NameChange, _ folder: String) -> Bool {
         switch change {
@@ -13,7 +13,7 @@ extension SimulatedDisk {
         case .folder(let name): durableFolders.insert(name)
         case .unlink(let name): durableNames[name] = nil
         case .rename(let old, let new):
-            // The file's own appearance may be among what was lost; then there is nothing to rename.
+            // The creation of the file may itself have been lost, and then there is nothing to rename.
             guard let inode = durableNames[old] else { return }
             durableNames[old] = nil
             durableNames[new] = inode
@@ -31,8 +31,8 @@ extension SimulatedDisk {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    /// The last part of a path that lies in a folder; `nil` for one that lies elsewhere. Looks at bytes: folders are listed
-    /// all the time.
+    /// Returns the last component of `path` if it lies directly in `folder`, and `nil` otherwise. This compares bytes
+    /// for speed, because folders are listed very often.
     static func part(of path: String, in folder: String) -> String? {
         var rest = path.utf8[...]
         if folder != "." {

@@ -1,4 +1,4 @@
-/// How bytes are written, and become certain, in sectors.
+/// How bytes are written and made durable, sector by sector.
 extension SimulatedDisk.Inode {
     mutating func write(_ bytes: [UInt8], at offset: Int) {
         guard !bytes.isEmpty else { return }

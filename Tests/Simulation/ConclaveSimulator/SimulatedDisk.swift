@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// A disk in memory that behaves as badly as a real one may.
+/// An in-memory disk that behaves as badly as a real one may.
 ///
-/// Every file has two images: what is certain to survive, and what a reader sees now. They differ in sectors of 512
-/// bytes and in the size. Names are certain only after their folder was synced; until then they are a list of changes,
-/// each of which may or may not have happened after a crash. Operations that change something are counted, and the n-th
-/// can be made to crash the machine or to fail.
+/// Every file has two images: the durable one, and the one that a reader sees now. They can differ in their size and in
+/// sectors of 512 bytes. A directory entry is durable only after its folder has been synced. Until then it is kept in a
+/// list of changes, each of which may or may not survive a crash. Operations that modify the disk are counted, and the
+/// n-th can be made to fail or to crash the machine.
 ///
-/// A plain value: a copy is an independent disk.
+/// The disk is a plain value, so a copy is an independent disk.
 package struct SimulatedDisk: Disk, Sendable {
     package static let sectorBytes = 512
 
@@ -16,7 +16,7 @@ package struct SimulatedDisk: Disk, Sendable {
         let inode: Int
     }
 
-    /// What a file is made of; `content` holds no trailing part that was only reserved.
+    /// The contents of a file. `content` omits any space at the end that was only preallocated.
     struct Image: Equatable, Sendable {
         var content: [UInt8] = []
         /// Bytes beyond `content` read as zeros.
@@ -24,9 +24,9 @@ package struct SimulatedDisk: Disk, Sendable {
     }
 
     struct Inode: Sendable {
-        /// What a reader sees.
+        /// The image that a reader sees.
         var current = Image()
-        /// What survives.
+        /// The image that survives a crash.
         var durable = Image()
         /// Sectors that differ from what was last synced. After a failed sync they are forgotten here without being
         /// durable, as real systems mark pages clean that were never written.
@@ -34,7 +34,7 @@ package struct SimulatedDisk: Disk, Sendable {
         var isSizeDirty = false
     }
 
-    /// A change of names that no sync of the folder has made certain yet.
+    /// A change to a directory entry that is not yet durable, because its folder has not been synced.
     enum NameChange: Sendable {
         case link(String, inode: Int)
         case folder(String)
@@ -42,7 +42,7 @@ package struct SimulatedDisk: Disk, Sendable {
         case unlink(String)
     }
 
-    /// What an operation is about.
+    /// The path or file on which an operation acts.
     private enum Place {
         case path(String)
         case file(File)
@@ -61,9 +61,9 @@ package struct SimulatedDisk: Disk, Sendable {
     package private(set) var syncsInSeries = 0
     /// How many reads there were.
     package private(set) var readCount = 0
-    /// How many calls failed because they were told to, for lack of room, or in a crash.
+    /// How many calls have failed through an injected failure, a lack of space or a crash.
     package private(set) var failureCount = 0
-    /// What was done, newest last; only while `recordsOperations`.
+    /// A log of the operations, oldest first. It is kept only while `recordsOperations` is set.
     package private(set) var operations: [String] = []
     package var recordsOperations = false
     /// The operation with this number, counted from 0, crashes the machine while it is carried out.
@@ -75,7 +75,8 @@ package struct SimulatedDisk: Disk, Sendable {
     /// The most bytes that all files may take; reserved space counts.
     package var capacity: Int?
     package private(set) var hasCrashed = false
-    /// Keeps, for each operation, the disk as a crash in the middle of it leaves it: one run gives all crashes.
+    /// Whether to capture, for each operation, the disk that a crash during that operation would leave. One run then
+    /// yields every crash point.
     package var capturesCrashes = false
     package private(set) var captures: [SimulatedDisk] = []
 
@@ -191,13 +192,14 @@ package struct SimulatedDisk: Disk, Sendable {
 
     package mutating func synchronize(_ file: File) throws(DiskError) {
         syncsInSeries += 1
-        // Whoever fails to sync once has lost what was not synced, although it can still be read.
+        // A failed sync loses the unsynced data for good, although the data can still be read.
         try change(
             "sync", .file(file), crashing: { _ in }, failing: { $0.inodes[file.inode].forgetDirty() }
         ) { disk in disk.inodes[file.inode].makeDurable() }
     }
 
-    /// A crash keeps any part of what is not synced, so this order stands for all others.
+    /// Syncs the files and then the directories. A crash keeps an arbitrary part of the unsynced data, so this one
+    /// order covers all others.
     package mutating func synchronize(files: [File], directories: [String]) throws(DiskError) {
         let before = syncsInSeries
         for file in files { try synchronize(file) }
@@ -250,9 +252,10 @@ package struct SimulatedDisk: Disk, Sendable {
         captures = []
     }
 
-    /// Counts an operation that changes something, and lets it happen, crash or fail.
+    /// Counts an operation that modifies the disk, and lets it succeed, crash or fail.
     ///
-    /// - Parameter crashing: what a crash in the middle leaves pending; as a rule the whole change.
+    /// - Parameter crashing: applies the pending changes that a crash during the operation leaves. The default is the
+    ///   whole change.
     private mutating func change(
         _ name: @autoclosure () -> String, _ place: Place, crashing: ((inout SimulatedDisk) -> Void)? = nil,
         failing: ((inout SimulatedDisk) -> Void)? = nil, _ body: (inout SimulatedDisk) -> Void
@@ -304,7 +307,7 @@ package struct SimulatedDisk: Disk, Sendable {
         }
     }
 
-    /// Text for people; only made when somebody is going to read it.
+    /// Returns a path for messages. It is computed only when a message needs it.
     private func path(of place: Place) -> String {
         switch place {
         case .path(let path): path

@@ -10,7 +10,7 @@ package final class ClientRecorder: ClientInstruments {
         package let span: String?
     }
 
-    /// Stands for what a tracer keeps in the task.
+    /// Stands in for the task-local context of a tracer.
     @TaskLocal package static var span: String?
 
     package let events = Heard<ClientEvent>()
@@ -19,7 +19,7 @@ package final class ClientRecorder: ClientInstruments {
     package let ended = Heard<(name: String, error: ZooKeeperError?)>()
     package let recipes = Heard<RecipeEvent>()
     package let steps = Heard<(step: RecipeStep, error: String?)>()
-    /// The events of recipes and the calls, in one order: "lock granted", "setData in lock hold".
+    /// The recipe events and the calls in one sequence, such as "lock granted", "setData in lock hold".
     package let timeline = Heard<String>()
 
     package init() {}
@@ -44,7 +44,7 @@ package final class ClientRecorder: ClientInstruments {
 
     package var kinds: [ClientEvent.Kind] { events.values.map(\.kind) }
 
-    /// Options with this recorder.
+    /// Client options that install this recorder.
     package var options: ZooKeeperClient.Options { .init(instruments: self) }
 
     package func until(_ kind: ClientEvent.Kind) async { await events.until { $0.contains { $0.kind == kind } } }

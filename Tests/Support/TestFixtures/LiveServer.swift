@@ -2,7 +2,8 @@ import ConclaveServer
 import Foundation
 import Testing
 
-/// Gives a suite a server: the one named in `CONCLAVE_TEST_SERVERS` (of whatever make), or a bundled one of its own.
+/// Gives a suite a server: the one named in `CONCLAVE_TEST_SERVERS`, which may be any ZooKeeper implementation, or else
+/// a Conclave server that is started for the suite.
 package struct LiveServer: SuiteTrait, TestScoping {
     @TaskLocal package static var servers = ""
 
@@ -16,7 +17,7 @@ package struct LiveServer: SuiteTrait, TestScoping {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
-        // A container that goes away in the middle of a test costs requests where requests are counted.
+        // If the server removed a container during a test, the extra requests would upset tests that count requests.
         configuration.containerCheckIntervalMilliseconds = 3_600_000
         let server = try await ZooKeeperServer.start(configuration)
         do {

@@ -3,11 +3,11 @@ import ConclaveLibC
 import ConclaveSystem
 import ConclaveWire
 
-/// A client that sends what it is told, right or wrong, and blocks until something comes.
+/// A blocking client that sends exactly what the test gives it, whether or not that is valid.
 package final class RawClient {
     package enum Failure: Error { case timedOut, closed }
 
-    /// How long anything may take at the most; nothing depends on it but how soon a broken test ends.
+    /// The limit of every wait. It only determines how soon a broken test ends.
     private static let patienceMilliseconds: Int32 = 20_000
 
     private let socket: Socket
@@ -57,8 +57,8 @@ package final class RawClient {
         }
     }
 
-    /// Sends as much as the system takes without waiting.
-    /// - Returns: how much that was.
+    /// Sends as many bytes as the socket accepts without blocking.
+    /// - Returns: the number of bytes sent.
     package func sendWithoutWaiting(_ bytes: [UInt8]) -> Int {
         guard case .bytes(let count) = socket.send(bytes, from: 0) else { return 0 }
         return count
@@ -139,7 +139,7 @@ package final class RawClient {
     }
 }
 
-/// A four-letter word and its answer.
+/// Sends a four-letter word and returns the answer.
 package func ask(_ word: String, port: Int) throws -> String {
     let client = try RawClient(port: port)
     try client.send(Array(word.utf8))

@@ -4,7 +4,7 @@ import ConclaveSystem
 import Foundation
 import Testing
 
-/// A server with an admin port, and the ways to ask there.
+/// A server with an admin port, and helpers that send requests to that port.
 package struct WatchedServer {
     package struct Answer {
         package let status: Int
@@ -23,7 +23,8 @@ package struct WatchedServer {
     package let port: Int
     package let folder: String
 
-    /// - Parameter lines: of the configuration file. `USERS` stands for a file with the user `anna`.
+    /// - Parameter lines: extra lines for the configuration file. `USERS` stands for the path of a file with the user
+    ///   `anna`.
     package static func run(_ lines: String = "", _ body: (WatchedServer) async throws -> Void) async throws {
         let folder = try TemporaryDirectory(prefix: "conclave-admin")
         defer { folder.remove() }
@@ -45,7 +46,7 @@ package struct WatchedServer {
         await server.stop()
     }
 
-    /// With a body it is a `POST`.
+    /// Sends a `GET` request, or a `POST` request if there is a body.
     package func ask(_ target: String, as proof: String? = nil, body: [UInt8]? = nil) throws -> Answer {
         var head = "\(body == nil ? "GET" : "POST") \(target) HTTP/1.0\r\nX-Conclave: console\r\n"
         if let proof { head += "Authorization: \(proof)\r\n" }

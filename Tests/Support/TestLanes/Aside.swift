@@ -2,11 +2,12 @@ import ConclaveLibC
 import Foundation
 package import Testing
 
-/// Runs tests that compute for seconds on threads of their own, with what others leave of the processors.
+/// Runs tests that compute for seconds on separate threads of low priority.
 ///
-/// Swift's own pool has a thread per processor: tests of real servers run there too, and would wait until they fail.
+/// Swift's cooperative pool has one thread per processor. Tests of real servers run in that pool, and would time out if
+/// long computations occupied it.
 package struct Aside: SuiteTrait, TestTrait, TestScoping {
-    /// Tests that were asked for more seeds or cases than usual can raise the limit.
+    /// The time limit of a test. Set `CONCLAVE_TEST_MINUTES` to raise it for more seeds or cases than usual.
     private static let limit = Duration.seconds(
         60 * (ProcessInfo.processInfo.environment["CONCLAVE_TEST_MINUTES"].flatMap { Int($0) } ?? 60))
 
@@ -23,11 +24,11 @@ package struct Aside: SuiteTrait, TestTrait, TestScoping {
 }
 
 extension Trait where Self == Aside {
-    /// On threads of their own, which give way to all others.
+    /// Runs the test on separate threads of low priority.
     package static var aside: Aside { Aside() }
 }
 
-/// Two threads that take what comes, in order.
+/// Two threads that run jobs in the order of their arrival.
 // Safe to share: `waiting` is only touched while the condition is locked.
 private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
     static let shared = ComputingThreads()
@@ -61,7 +62,8 @@ private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
         condition.unlock()
     }
 
-    /// setpriority(2) of the calling thread, which on Linux has one of its own. On Darwin the quality of service does it.
+    /// Lowers the priority of the calling thread with setpriority(2), which acts per thread on Linux. On Darwin the
+    /// thread's quality of service has the same effect.
     private static func giveWay() {
         #if os(Linux)
         // Beside a busy process, a thread gets a quarter of a processor at this value, but only a seventieth at 19.

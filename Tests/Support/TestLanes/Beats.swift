@@ -1,6 +1,6 @@
-/// Counts time in beats of a tenth of a second that the test's own threads have had a turn for.
+/// Measures how long `body` takes, in ticks of a tenth of a second that count only when the test's threads get to run.
 ///
-/// A machine that stands still, or has too much to do, lets fewer of them pass: whoever allows something so many beats
+/// Fewer ticks pass on a machine that is stalled or overloaded. A test that limits the number of ticks therefore
 /// measures the product, not the machine.
 package func beats(during body: () async throws -> Void) async rethrows -> Int {
     let heart = Task {

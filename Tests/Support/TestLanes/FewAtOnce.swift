@@ -3,8 +3,8 @@ package import Testing
 
 /// Runs tests of real servers, sockets and processes a few at a time, and cancels those that go on for too long.
 ///
-/// Swift Testing starts all tests at once. On a few processors hundreds of them then get one turn in many seconds, and
-/// whatever a server, a client or a test allows seconds for fails.
+/// Swift Testing starts all tests at once. With few processors, each of hundreds of tests then runs only once in many
+/// seconds, and the timeouts of servers, clients and tests expire.
 package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     /// How long a cancelled test may take to end.
     private static let cancellationGrace = Duration.seconds(60)
@@ -65,11 +65,12 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
 }
 
 extension Trait where Self == FewAtOnce {
-    /// With real servers, sockets or processes: a few at a time; one that takes three minutes from its start has failed.
+    /// For tests with real servers, sockets or processes. They run a few at a time, and each fails three minutes after
+    /// its own start.
     package static var live: FewAtOnce { FewAtOnce(limit: .seconds(180)) }
 }
 
-/// Lets so many through at once, in the order in which they came.
+/// A semaphore that admits a limited number of tasks at once, in the order of their arrival.
 private actor Turnstile {
     static let shared = Turnstile(places: 12)
 
@@ -95,7 +96,7 @@ private actor Turnstile {
         await withCheckedContinuation { waiting.append($0) }
     }
 
-    /// The place goes to the first who waits.
+    /// Frees a place, which goes to the first waiting task.
     func leave() {
         if waiting.isEmpty { free += 1 } else { waiting.removeFirst().resume() }
     }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What a test has been told, in order, by code that runs whenever it likes.
+/// Collects values, in order, that concurrent code reports to a test.
 package final class Heard<Value: Sendable>: Sendable {
     private struct State {
         var values: [Value] = []
@@ -21,7 +21,7 @@ package final class Heard<Value: Sendable>: Sendable {
         for waiter in waiters { waiter.yield() }
     }
 
-    /// Returns when everything that was heard is enough, or the task is cancelled.
+    /// Returns once the collected values satisfy `isEnough`, or when the task is cancelled.
     package func until(_ isEnough: ([Value]) -> Bool) async {
         let (changes, waiter) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         state.withLock { $0.waiters.append(waiter) }

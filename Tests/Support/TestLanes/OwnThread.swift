@@ -1,14 +1,14 @@
 import Foundation
 
-/// One thread that runs the tasks given to it: for code that stands still on purpose, which would take a thread of Swift's small
-/// pool from all other tests.
-// Safe to share: what waits is only touched while the condition is locked.
+/// An executor with one dedicated thread, for code that blocks on purpose. Such code would otherwise take a thread of
+/// Swift's small pool away from all other tests.
+// Safe to share: `waiting` is only touched while the condition is locked.
 package final class OwnThread: TaskExecutor, @unchecked Sendable {
     private let condition = NSCondition()
     private var waiting: [UnownedJob] = []
 
     package init() {
-        // Lives as long as the process, like the few tests that have one.
+        // The thread runs until the process exits. Only a few tests create one.
         Thread { [self] in
             while true { next().runSynchronously(on: asUnownedTaskExecutor()) }
         }.start()

@@ -7,7 +7,7 @@ import Synchronization
 /// They also lie below the ports of `Tests/Interop`, which runs Swift tests beside its own servers.
 package enum UnsharedPort {
     private static let range = UInt16(10_000)..<16_000
-    /// Other test processes begin at other places.
+    /// The first port is random, so that other test processes begin elsewhere in the range.
     private static let next = Mutex(Int.random(in: 0..<range.count))
 
     /// Calls `listen` with one new port after another, until it succeeds. Another program may be using some of them.

@@ -36,7 +36,7 @@ package final class ConnectionRecorder: ConnectionDelegate, Sendable {
 
     package func connection(_ connection: Connection, closed reason: CloseReason) { log.put(.closed(reason)) }
 
-    /// Waits for the last event.
+    /// Waits until the connection has closed, and returns the reason.
     package func closed() async -> CloseReason? {
         await log.until { events in
             if case .closed = events.last { return true }

@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveWire
 
-// What fake servers write and tests read, and the product does not.
+// Encodings that only fake servers and tests need, and that the product therefore lacks.
 
 extension ByteWriter {
-    /// A whole reply whose body is a stat, or nothing.
+    /// Writes a complete reply frame whose body is a stat or empty.
     package mutating func writeReplyFrame(xid: Int32, zxid: Zxid, error: ZooKeeperError.Code = .ok, stat: Stat? = nil) {
         let start = openReplyFrame(xid: xid, zxid: zxid, error: error)
         if let stat { writeStat(stat) }
@@ -13,8 +13,8 @@ extension ByteWriter {
 }
 
 extension OperationCode {
-    /// Whether ``ClientRequest/decode(_:from:)`` knows the operation. What it does not know, servers answer with
-    /// unimplemented instead of a marshalling error.
+    /// Whether ``ClientRequest/decode(_:from:)`` knows the operation. Servers answer an unknown operation with
+    /// `unimplemented`, not with a marshalling error.
     package var isClientRequest: Bool {
         switch self {
         case .create, .create2, .createContainer, .createTTL, .delete, .exists, .getData, .setData, .getACL, .setACL,

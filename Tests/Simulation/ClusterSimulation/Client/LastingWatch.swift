@@ -1,10 +1,11 @@
 import ConclaveCore
 import ConclaveSession
 
-/// A persistent or recursive watch, and what its client heard of it.
+/// A persistent or recursive watch, with the events that its client received.
 ///
-/// What happens while the client is between two servers is not told afterwards. So hearing is judged by spells: from
-/// the answer that says that a server has the watch to the loss of the connection to that server.
+/// Changes that happen while the client is between two servers are never reported. Events are therefore checked per
+/// spell. A spell lasts from the answer that confirms that a server has the watch until the connection to that server
+/// is lost.
 package struct LastingWatch: Sendable {
     package struct Heard: Sendable {
         var event: WatchEvent
@@ -12,7 +13,7 @@ package struct LastingWatch: Sendable {
     }
 
     package struct Spell: Sendable {
-        /// The state behind which every change is told.
+        /// Every change after this zxid must be reported.
         var armedAt: Zxid
         var armedMoment: UInt64
         var heard: [Heard] = []
@@ -24,28 +25,30 @@ package struct LastingWatch: Sendable {
     let session: SessionID
     var spells: [Spell] = []
 
-    /// A recursive watch hears of nodes at its path and below, a persistent one of its node and that node's children.
+    /// Whether the watch should report the event. A recursive watch covers the nodes at and below its path. A
+    /// persistent watch covers its node and that node's list of children.
     func wants(_ event: WatchEvent) -> Bool {
         guard event.path != path else { return !isRecursive || event.kind != .childrenChanged }
         return isRecursive && event.kind != .childrenChanged && event.path.hasPrefix(path + "/")
     }
 }
 
-/// A lasting watch that is being asked for.
+/// A pending request for a persistent or recursive watch.
 struct Arming: Sendable {
     var path: String
     var isRecursive: Bool
     var watcher: WatcherID
-    /// Once it has been sent.
+    /// The number of the request, once it has been sent.
     var cxid: Int32?
 }
 
-/// A lasting watch of the present session.
+/// A persistent or recursive watch of the current session.
 struct LivingWatch: Sendable {
-    /// Its place in the journal.
+    /// The index of the watch in the journal.
     let index: Int
-    /// A server has it, and tells from now on.
+    /// Whether a server has registered the watch and reports its events.
     var isArmed: Bool
-    /// Events on their way that were sent before the server had it again: what other watches missed.
+    /// The number of undelivered events that the server sent before it had registered this watch again. They report
+    /// changes that other watches missed.
     var early = 0
 }

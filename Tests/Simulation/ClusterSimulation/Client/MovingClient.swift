@@ -2,9 +2,11 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// A client that counts its requests anew on each connection, as kazoo does, and moves to any server while its writes are in flight.
+/// A client that restarts its request numbers on each connection, as kazoo does, and moves to a random server while its
+/// writes are in flight.
 ///
-/// It judges its own answers: it creates new nodes, whose paths the answers must name, and one that is always there.
+/// The client checks its own answers. It either creates a new node, whose path the answer must contain, or tries to
+/// create a node that always exists.
 package struct MovingClient: SimulatedClient {
     package typealias Model = TreeModel<Int64>
 
@@ -20,9 +22,10 @@ package struct MovingClient: SimulatedClient {
         var isWelcomed = false
         var nextXid = firstXid
         var asked = RingBuffer<(xid: Int32, path: NodePath)>()
-        /// It is given up then, unless the server says something before.
+        /// The client abandons the connection at this time, unless the server sends something first.
         var deadline: Instant
-        /// Otherwise a client that is faster than the disks would never be answered.
+        /// Whether the client waits for an answer before it moves. Without this, a client that is faster than the disks
+        /// would never get an answer.
         var staysForAnswer: Bool
     }
 
@@ -30,7 +33,7 @@ package struct MovingClient: SimulatedClient {
     package private(set) var answeredWrites = 0
     package private(set) var isFinished = false
     package private(set) var nextDeadline: Instant
-    /// How often the session was taken back after a connection had ended with writes in flight.
+    /// How often the session was resumed after a connection had ended with writes in flight.
     package private(set) var journal = 0
 
     private let paceMilliseconds: Int64
@@ -59,7 +62,8 @@ package struct MovingClient: SimulatedClient {
         guard let connection, world.now < connection.deadline else { return move(&world) }
         guard connection.isWelcomed, connection.asked.count < 8 else { return }
         write(&world)
-        // Early, so that the next connection soon comes to the numbers that this one leaves open.
+        // Move early, so that the next connection soon reuses the request numbers that are still unanswered on this
+        // one.
         if !connection.staysForAnswer, world.random.chance(perMille: 300) { move(&world) }
     }
 

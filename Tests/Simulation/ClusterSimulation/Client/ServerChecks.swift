@@ -10,7 +10,7 @@ package struct ServerChecks: Sendable {
 
     package init() {}
 
-    /// - Parameter present: the server of the session's connection.
+    /// - Parameter present: the server to which the session is connected. It is checked if `host` is `nil`.
     package mutating func begin(_ id: UInt32, _ host: HostAddress?, present: Int, _ world: inout World) {
         if checks.count == Self.limit { world.close(checks.removeFirst().link) }
         let server = host.map { ClusterOptions.index(ofHost: $0.host) } ?? present
@@ -21,8 +21,8 @@ package struct ServerChecks: Sendable {
 
     package func dialled(_ link: Link, _ world: inout World) { world.send(Array(Self.word.utf8), on: link) }
 
-    /// Bytes have come, or the connection has ended.
-    /// - Returns: the check that this answers.
+    /// Ends a check because bytes have arrived or the connection has ended.
+    /// - Returns: the id of the check, if this counts as an answer to it.
     package mutating func ended(_ link: Link, wasAnswered: Bool, _ world: inout World) -> UInt32? {
         guard let index = checks.firstIndex(where: { $0.link == link }) else { return nil }
         let check = checks.remove(at: index)

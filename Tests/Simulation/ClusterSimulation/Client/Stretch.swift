@@ -3,11 +3,12 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// How a client makes its requests as long as limits are, a little shorter, and longer. Only in runs that try limits.
+/// Pads a client's requests to about the size limits: slightly below them, at them and above them. Only runs that test
+/// limits use it.
 struct Stretch: Sendable {
-    /// The shortest request that some server of the run may refuse.
+    /// The length above which some server of the run may refuse a request.
     let limit: Int
-    /// Proven on each connection, and copied into the lists of nodes.
+    /// The credentials that the client presents on each connection, and that the server copies into the ACLs of nodes.
     let credentials: [SessionCredential]
 
     init(_ world: inout World) {
@@ -17,7 +18,8 @@ struct Stretch: Sendable {
         }
     }
 
-    /// What a node holds that has a value: the value, and as much behind it as the value says.
+    /// Returns the data of a node with this value: the value, followed by padding whose length is derived from the
+    /// value.
     func data(_ value: Int64) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeInt64(value)
@@ -29,12 +31,13 @@ struct Stretch: Sendable {
         switch random.below(200) {
         case 0..<120: 0
         case 120..<198: max(0, Int64(limit) * random.between(1...6) / 2 + random.between(-90...20))
-        // Longer than what a server takes in one piece.
+        // This is longer than a server accepts in one piece.
         default: random.between(500_000...700_000)
         }
     }
 
-    /// Open to all; half of the nodes name everybody whom their client has proven to be.
+    /// Returns an ACL that is open to all. For half of the values it also lists every identity that the client has
+    /// authenticated as.
     func acl(_ value: Int64) -> [ACL] {
         guard !credentials.isEmpty, value.isMultiple(of: 2) else { return .open }
         return .open + [ACL(.read, for: Identity(scheme: "auth", id: ""))]

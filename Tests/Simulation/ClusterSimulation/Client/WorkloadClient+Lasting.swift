@@ -3,7 +3,8 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// Lasting watches, in some of the runs: the lives of other seeds stay what they were when they showed something.
+/// Persistent and recursive watches. Only some seeds use them, so that the other seeds still produce the runs in which
+/// they once found bugs.
 extension WorkloadClient {
     private static let places = [("/p0", true), ("/p1", false), ("/p2/c0", false), ("/p2", true)]
 
@@ -11,7 +12,7 @@ extension WorkloadClient {
         world.options.seed % 5 == 2 || world.options.seed % 5 == 4
     }
 
-    /// Asks for one more now and then.
+    /// Occasionally adds another persistent or recursive watch.
     mutating func workOnLasting(_ world: inout World) {
         guard usesLasting, lastingCount < Self.places.count, world.random.chance(perMille: 100) else { return }
         let (path, isRecursive) = Self.places[lastingCount]
@@ -25,8 +26,8 @@ extension WorkloadClient {
         act(&world)
     }
 
-    /// The answer to a request for a lasting watch.
-    /// - Returns: whether it was one.
+    /// Handles the answer to a request for a persistent or recursive watch.
+    /// - Returns: whether `id` belongs to such a request.
     mutating func armed(_ id: RequestID, _ outcome: RequestOutcome, _ world: inout World) -> Bool {
         guard let request = arming.removeValue(forKey: id) else { return false }
         guard let cxid = request.cxid, case .reply = outcome, let zxid = removeAnswer(cxid) else { return true }
@@ -37,7 +38,8 @@ extension WorkloadClient {
         return true
     }
 
-    /// A frame from the server: events, and the answer that says that the new server has all watches.
+    /// Inspects a frame from the server for watch events, and for the answer that confirms that a new server has all
+    /// watches.
     mutating func noteForLasting(_ header: ReplyHeader, _ reader: inout ByteReader, _ world: inout World) {
         guard !lasting.isEmpty else { return }
         switch header.xid {
@@ -78,7 +80,8 @@ extension WorkloadClient {
         return true
     }
 
-    /// The connection is gone: nobody tells anything until another server has the watches.
+    /// Ends the current spell of each watch when the connection is lost. No events are due until another server has the
+    /// watches.
     mutating func endSpells(_ world: inout World) {
         let moment = world.moment()
         for watcher in lasting.keys.sorted() {

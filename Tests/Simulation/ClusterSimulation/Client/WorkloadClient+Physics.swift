@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// What a client does and demands in runs with ``Physics``.
+/// The extra workload and checks of a client in runs with ``Physics``.
 extension WorkloadClient {
     /// A value with this bit is as long as the largest write.
     static let largeValue: Int64 = 1 << 60
@@ -13,7 +13,7 @@ extension WorkloadClient {
         world.options.physics.map { $0.slowSyncs == nil } ?? false
     }
 
-    /// Reads that take a server more than a second together. Nobody judges their answers.
+    /// Submits reads that together keep a server busy for more than a second. Their answers are not checked.
     mutating func flood(_ world: inout World) {
         let request = ClientRequest.multiRead(Array(repeating: .getData(path: "/none", watch: false), count: 4))
         let long = ClientRequest.multiRead([
@@ -27,7 +27,7 @@ extension WorkloadClient {
         }
     }
 
-    /// No session ends, and a server that is well is not left.
+    /// Checks that no session expires, and that the client does not leave a healthy server.
     mutating func judgeEvents(_ world: inout World) {
         let events = machine.takeEvents(now: world.now)
         if let syncs = world.options.physics?.slowSyncs { return judgeHoldWindow(syncs, &world) }
@@ -40,7 +40,7 @@ extension WorkloadClient {
         }
     }
 
-    /// Every lock of a session is lost when its hold window closes.
+    /// Checks that the session's hold window has not closed, because every lock of the session would then be lost.
     private func judgeHoldWindow(_ syncs: SlowSyncs, _ world: inout World) {
         guard !isReleased, heldUntil > .start, world.now > heldUntil,
             syncs.failoverFitsHoldWindow || world.stability.troubledUntil == 0

@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// What the client asks for, and what it makes of the answers.
+/// The requests that the client sends, and its handling of the answers.
 extension WorkloadClient {
     private static let parents = ["/p0", "/p1", "/p2"]
 
@@ -19,7 +19,8 @@ extension WorkloadClient {
             }
             workOnLasting(&world)
             if Self.onlyReads(world) {
-                // Also while its server stands still, so that some are asked for after another has begun to lead.
+                // Keep reading while the server is paused, so that some reads are sent after another server has become
+                // the leader.
                 if world.random.below(Int64(asked.count) + 1) == 0 { submit(.sync("/"), watches: false, &world) }
                 return
             }
@@ -36,7 +37,8 @@ extension WorkloadClient {
         }
     }
 
-    /// While faults strike; afterwards everybody shows that it can write.
+    /// Whether this client only reads. That holds only while faults are injected; afterwards every client must show
+    /// that it can write.
     private static func onlyReads(_ world: borrowing World) -> Bool {
         ClusterOptions.triesLeases(world.options) && world.process != world.options.servers
             && world.time < world.options.safetyMilliseconds * 1_000_000
@@ -94,7 +96,7 @@ extension WorkloadClient {
 
     // MARK: Asking
 
-    /// - Returns: the place in the record.
+    /// - Returns: the index of the operation in the record.
     @discardableResult
     private mutating func submit(_ request: TreeRequest, watches: Bool, _ world: inout World) -> Int? {
         var watch: TreeWatchKey?
@@ -168,7 +170,7 @@ extension WorkloadClient {
             refused(request.request, cxid, &world)
             return lost(operation)
         case .refused(let code):
-            // That the session is over says nothing about the tree.
+            // An error that reports the end of the session says nothing about the tree.
             if SessionRefusal.codes.contains(code.rawValue) {
                 removeAnswer(cxid)
                 return lost(operation)
@@ -195,7 +197,8 @@ extension WorkloadClient {
         proceed(operation, &world)
     }
 
-    /// A request was refused for its length: no model of the tree can foresee that, but it must have been long.
+    /// Handles a request that was refused for its length. The model of the tree cannot predict this, so only check that
+    /// the request was in fact long.
     private mutating func refused(_ request: TreeRequest, _ cxid: Int32, _ world: inout World) {
         refusals += 1
         removeAnswer(cxid)
@@ -209,7 +212,7 @@ extension WorkloadClient {
         return answers.remove(at: index).zxid
     }
 
-    /// Nobody knows what became of it.
+    /// Handles an operation whose outcome is unknown.
     private mutating func lost(_ operation: Int) {
         switch ending {
         case .wrote(operation), .reading(operation): ending = .asked

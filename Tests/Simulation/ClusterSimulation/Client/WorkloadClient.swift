@@ -3,9 +3,9 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// A client of the product in the simulator: the real session machine with a random workload.
+/// A simulated client that drives the product's real session machine with a random workload.
 ///
-/// Keeps what it asked and heard. When its session is over it begins another one.
+/// The client records its requests, answers and events. When its session ends, it begins another one.
 package struct WorkloadClient: SimulatedClient {
     package typealias Model = TreeModel<Int64>
     package typealias TreeRequest = Model.Request
@@ -14,7 +14,7 @@ package struct WorkloadClient: SimulatedClient {
 
     package struct Setup: Sendable {
         package var planted: PlantedBug?
-        /// Requests are as long as limits are, and longer.
+        /// Whether requests are padded up to the size limits and beyond.
         package var triesLimits: Bool
         /// The client logs in with SASL.
         package var logsIn = false
@@ -27,17 +27,17 @@ package struct WorkloadClient: SimulatedClient {
 
     enum Ending: Sendable { case not, asked, wrote(Int), reading(Int), finished }
 
-    /// A request that the machine has.
+    /// A request that has been submitted to the session machine.
     struct Asked: Sendable {
         var request: TreeRequest
         var watch: TreeWatchKey?
         var watcher: WatcherID?
-        /// Once it has been sent: its number and its place in the record.
+        /// The request's number and its index in the record, once it has been sent.
         var sent: (cxid: Int32, operation: Int)?
     }
 
     let planted: PlantedBug?
-    /// Only with a bug.
+    /// The last write that was sent. It is kept only for a planted bug.
     var lastWrite: (session: SessionID, frame: [UInt8])?
     let paceMilliseconds: Int64
     let depthLimit: Int
@@ -46,9 +46,9 @@ package struct WorkloadClient: SimulatedClient {
     var refusals = 0
     package internal(set) var record = Record()
     package internal(set) var answeredWrites = 0
-    /// What the client has to tell besides its record.
+    /// The data that the client's judge needs in addition to the record.
     package struct Journal: Sendable {
-        /// Lasting watches and what was heard of them.
+        /// The persistent and recursive watches, with their events.
         var watches: [LastingWatch]
         /// Requests that were refused for their length.
         var refusals: Int
@@ -66,30 +66,31 @@ package struct WorkloadClient: SimulatedClient {
     var checks = ServerChecks()
     var hosts: [HostAddress] = []
     var host = 0
-    /// A second look at what arrives, for the zxids of answers.
+    /// Decodes the incoming bytes a second time, to learn the zxids of answers.
     var replies = FrameDecoder()
     var isGreeted = false
-    /// A second look at what is sent, for the numbers of requests.
+    /// Whether the next outgoing frame is the connect request. The client decodes its own output to learn the numbers
+    /// of requests.
     var isFirstFrame = true
     var answers: [(cxid: Int32, zxid: Zxid)] = []
 
     var asked: [RequestID: Asked] = [:]
-    /// Not sent yet, in order.
+    /// The requests that have not been sent yet, in order.
     var unsent = RingBuffer<RequestID>()
     var watching: [WatcherID: (record: Int, key: TreeWatchKey, isExistence: Bool)] = [:]
-    /// Lasting watches that are being asked for, and those that are there.
+    /// The persistent and recursive watches that have been requested, and those that are registered.
     var arming: [RequestID: Arming] = [:]
     var lasting: [WatcherID: LivingWatch] = [:]
     let usesLasting: Bool
     var lastingCount = 0
     var session = SessionID.none
     var heldUntil = Instant.start
-    /// The machine has come to its end.
+    /// Whether the session machine has reached its final state.
     var isOver = false
-    /// Nothing is believed any more: the session is being closed.
+    /// Whether the session is being closed, so that the client no longer relies on it.
     var isReleased = false
     var versions: [String: Int32] = [:]
-    /// Children seen last, which may be deleted.
+    /// Paths from the latest listing of children, which the workload may delete.
     var names: [String] = []
     var sequence: Int64 = 0
     var workAt: Instant
@@ -194,7 +195,7 @@ package struct WorkloadClient: SimulatedClient {
         if let id = checks.ended(link, wasAnswered: wasAnswered, &world) { machine.checked(id, now: world.now) }
     }
 
-    /// Keeps the zxids of answers, which the machine does not tell.
+    /// Records the zxids of answers, which the session machine does not expose.
     private mutating func note(_ bytes: Span<UInt8>, _ world: inout World) {
         replies.append(bytes)
         while let frame = try? replies.nextFrame() {
@@ -212,7 +213,7 @@ package struct WorkloadClient: SimulatedClient {
         }
     }
 
-    // MARK: What the machine wants
+    // MARK: Actions of the session machine
 
     mutating func act(_ world: inout World) {
         while true {
@@ -312,7 +313,7 @@ package struct WorkloadClient: SimulatedClient {
                 continue
             }
             guard let header = try? RequestHeader(from: &reader), header.xid > 0 else { continue }
-            // The machine's own.
+            // The session machine sends these requests on its own.
             if [.removeWatches, .closeSession, .sasl].contains(header.operation) { continue }
             guard let id = unsent.popFirst() else { continue }
             arming[id]?.cxid = header.xid

@@ -2,42 +2,43 @@ import ConclaveCore
 
 /// Why a server ended without being killed.
 package enum StopReason: Sendable, Equatable {
-    /// A call to the disk failed, or the disk holds what cannot be trusted: one fate.
+    /// A disk operation failed, or the disk holds data that cannot be trusted. Both cases are handled alike.
     case disk(String)
-    /// An order of its own, such as another role that needs a new start.
+    /// The server asked for a restart, for example because its new role requires one.
     case restart
     case fatal(String)
 }
 
-/// What the simulator knows about a process besides its value.
+/// The state that the simulator keeps for a process, apart from the server or client itself.
 struct ProcessState: Sendable {
-    /// Counts starts; what was planned for an earlier one is void.
+    /// Counts the starts of the process. Events that were scheduled for an earlier incarnation are ignored.
     var incarnation: UInt32 = 0
-    /// The process runs.
+    /// Whether the process is running.
     var isUp = false
-    /// The machine has power: it refuses connections even if no process listens.
+    /// Whether the machine has power. If it has, it refuses connections to a port on which no process listens.
     var isMachineUp = true
     var pausedUntil: Int64 = 0
-    /// With ``Physics``: until when it gets hardly any processor time, and for how long it has waited for one.
+    /// With ``Physics``: the time until which the process gets hardly any processor time, and the total time for which
+    /// it has waited for a processor.
     var starvedUntil: Int64 = 0
     var waitedNanoseconds: Int64 = 0
     var clock = SimulatedClock()
-    /// When the earliest timer event in the queue comes.
+    /// The time of the process's earliest timer event in the queue.
     var timerAt: Int64 = .max
     /// The storage thread is busy until then.
     var storageUntil: Int64 = 0
-    /// Orders to storage that are not done.
+    /// The number of storage operations that have not completed yet.
     var storageOrders = 0
-    /// Added to every order.
+    /// An extra delay, in nanoseconds, that is added to every storage operation.
     var storageDelay: Int64 = 0
     var random = SeededRandom(seed: 0)
-    /// Bit n for the port with number n.
+    /// Bit n is set if the process listens on the port whose raw value is n.
     var listening: UInt8 = 0
     var sessionFile: [UInt8] = []
     var stopReason: StopReason?
-    /// How often it is to be killed again soon after its start.
+    /// How many more times the process will be killed soon after it starts.
     var crashesToCome = 0
-    /// Its next start meets a failing disk at so many operations.
+    /// If set, the disk crashes after this many operations at the next start of the process.
     var crashInRecovery: Int?
     var readFailureAtStart: Int?
 }

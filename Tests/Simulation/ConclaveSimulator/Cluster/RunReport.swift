@@ -1,25 +1,25 @@
-/// What came of one run.
+/// The result of one run.
 package struct RunReport: Sendable {
     package let options: SimulationOptions
     package let plan: FaultPlan
-    /// `nil` if every promise was kept.
+    /// The first violation, or `nil` if every invariant held.
     package internal(set) var violation: Violation?
-    /// Equal in two runs only if the same happened.
+    /// A hash of the run's events. Two runs have equal digests only if the same things happened in both.
     package internal(set) var digest = TraceDigest()
     package internal(set) var events = 0
     package internal(set) var simulatedMilliseconds: Int64 = 0
-    /// From the last fault to a cluster that serves everybody.
+    /// The time from the last fault until the cluster served every client again.
     package internal(set) var healedAfterMilliseconds: Int64 = 0
     package internal(set) var elections = 0
     package internal(set) var committed = 0
-    /// Requests of clients.
+    /// The number of requests that clients sent.
     package internal(set) var operations = 0
     package internal(set) var answeredWrites = 0
     /// Requests whose outcome the client never learned.
     package internal(set) var unknown = 0
     package internal(set) var watches = 0
     package internal(set) var faults = FaultCounts()
-    /// What the client's own judge counted.
+    /// Named counters, such as those of the client's own judge.
     package internal(set) var tallies: [String: Int] = [:]
     package internal(set) var trace: Trace?
 
@@ -44,9 +44,9 @@ package struct SweepReport: Sendable {
     package private(set) var idleRuns = 0
     package private(set) var faults = FaultCounts()
     package private(set) var tallies: [String: Int] = [:]
-    /// Runs in which a promise was broken.
+    /// The number of runs that violated an invariant.
     package private(set) var failed = 0
-    /// The first few of them.
+    /// The reports of the first ten failed runs.
     package private(set) var failures: [RunReport] = []
 
     package init() {}

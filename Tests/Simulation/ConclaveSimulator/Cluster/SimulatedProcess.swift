@@ -1,25 +1,25 @@
 import ConclaveCore
 
-/// What servers and clients have in common: connections and deadlines.
+/// The interface that simulated servers and clients share: connections and deadlines.
 ///
-/// A value that is told what happened and gives its orders to the `World` that comes along: it dials, sends, closes,
-/// observes. It owns no clock and no random numbers but the world's. Handles of links come from the world and are never
-/// used again.
+/// A process is a value that receives events. With each event it gets the `World`, through which it dials, sends,
+/// closes and reports observations. The world is its only source of time and of random numbers. The world also issues
+/// the link handles, and never reuses one.
 package protocol SimulatedProcess {
-    /// When `tick(world:)` is wanted, by the process's own clock.
+    /// When the process wants `tick(world:)` to be called, by its own clock.
     ///
-    /// A mutating getter is asked in place; a plain one, which every conformer will have, would be asked of a copy of
-    /// the whole process, after every event.
+    /// This getter is mutating so that it is called in place. A non-mutating requirement would copy the whole process
+    /// after every event, although every conforming type implements it with a plain getter.
     var nextDeadline: Instant { mutating get }
     mutating func tick(world: inout World)
 
-    /// A connection that this process dialled is there.
+    /// Called when a connection that this process dialled has been established.
     mutating func dialled(_ link: Link, world: inout World)
     mutating func dialFailed(_ link: Link, world: inout World)
     mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World)
-    /// The other side, or the network, ended a connection. Not called for what the process itself closed.
+    /// Called when the peer or the network has ended a connection, but not when the process closed it itself.
     mutating func closed(_ link: Link, world: inout World)
-    /// A link whose socket was full has room again; see ``World/hasRoom(_:)``.
+    /// Called when a link whose socket was full has room again; see ``World/hasRoom(_:)``.
     mutating func drained(_ link: Link, world: inout World)
 }
 
@@ -29,49 +29,52 @@ extension SimulatedProcess {
 
 /// One server with its storage, as the simulator sees it.
 ///
-/// Work for the storage thread is ordered with ``World/orderStorage(bytes:)``; when its time has come the simulator
-/// calls `performStorage(world:)`, once for each order and in order. The disk is only touched there and at the start.
+/// The server queues work for its storage thread with ``World/orderStorage(bytes:)``. When the work is due, the
+/// simulator calls `performStorage(world:)`, once for each queued operation and in order. The server touches its disk
+/// only in that call and when it starts.
 package protocol SimulatedServer: SimulatedProcess {
-    /// What all servers of a cluster share.
+    /// The settings that all servers of a cluster share.
     associatedtype Setup: Sendable
 
-    /// Starts on the disk that the last end left. A server that cannot or will not start calls ``World/stop(_:)``; its
-    /// disk is then taken back as it is. Reports what it found with ``Observation/recovered(through:)``.
+    /// Starts the server on the disk that its previous incarnation left behind. The server reports what it found with
+    /// ``Observation/recovered(through:)``. A server that cannot or will not start calls ``World/stop(_:)``, and the
+    /// simulator then takes its disk back as it is.
     init(_ setup: Setup, disk: consuming SimulatedDisk, world: inout World)
 
     var disk: SimulatedDisk { get set }
 
     mutating func accepted(_ link: Link, on port: Port, world: inout World)
-    /// Carries out the oldest order to storage and reacts to its report.
+    /// Carries out the oldest queued storage operation and handles its result.
     mutating func performStorage(world: inout World)
 }
 
 /// One client with its workload.
 package protocol SimulatedClient: SimulatedProcess {
     associatedtype Setup: Sendable
-    /// Says what requests mean.
+    /// The reference model that defines the correct answer to each request.
     associatedtype Model: ReferenceModel
-    /// What the client did and believed, besides what it asked for; nothing unless a client has more to tell.
+    /// A log of what the client did and believed, apart from its requests. It is `Void` unless the client needs one.
     associatedtype Journal: Sendable = Void
 
     init(_ setup: Setup, world: inout World)
 
-    /// What was asked and answered so far.
+    /// The client's requests and their answers so far.
     var record: ClientRecord<Model.Request, Model.Response, Model.WatchKey> { get }
-    /// How many writes were answered with success or error; grows.
+    /// The number of writes that were answered, with success or with an error. It never decreases.
     var answeredWrites: Int { get }
 
-    /// Ends the workload: no new requests but a last write and read, so that everything before is known to be over.
+    /// Ends the workload. The client sends only one last write and one last read, whose answers show that all earlier
+    /// requests are over.
     mutating func finish(world: inout World)
-    /// Whether everything is answered or given up after `finish(world:)`.
+    /// Whether every request has been answered or abandoned since `finish(world:)`.
     var isFinished: Bool { get }
-    /// What it still waits for then, in words.
+    /// Describes what the client is still waiting for after `finish(world:)`.
     var unfinished: String { get }
 
     var journal: Journal { get }
     /// Returns the final journal of a client that is killed at this true time.
     func journal(killedAt time: Int64) -> Journal
-    /// Judges what all clients did, at the end of a run in which nothing else was broken.
+    /// Checks what all clients did. It is called at the end of a run in which no other check has failed.
     static func judge(_ testimony: Testimony<Self>) -> Verdict
 }
 

@@ -46,7 +46,7 @@ extension Simulation {
                 let kinds: [Survival] = [.nothing, .some, .some, .everything, .bytesOnly, .namesOnly]
                 survival = kinds[world.networkRandom.index(below: kinds.count)]
             }
-            // Those of one blow come back one after another.
+            // Processes that one fault kills together restart at different times.
             let restart = until + (targets.count > 1 ? world.networkRandom.below(300_000_000) : 0)
             kill(process, powerLoss: losesPower, survival: survival, restartAt: restart)
         }
@@ -85,7 +85,8 @@ extension Simulation {
             guard limit > 0 else { return false }
             world.processes[process].clock.drift(
                 partsPerMillion: world.networkRandom.between(-limit...limit), at: world.time)
-            // Deadlines come at other true times now, also for whoever sleeps through them.
+            // The new rate changes the true time of every deadline, so the timer is scheduled again, even for a
+            // sleeping process.
             world.processes[process].timerAt = .max
             if world.processes[process].isUp { attend(process) }
         default:

@@ -4,14 +4,15 @@ import ConclaveCore
 extension Simulation {
     mutating func damage(_ fault: PlannedFault, _ wanted: Int, _ until: Int64) -> Bool {
         let views = world.view.servers
-        // A server that has never had the data is missing too.
+        // A server that has never had the data counts as lacking it too.
         let lacking = isServer.filter { views[$0].isDamaged || views[$0].currentEpoch == 0 }
         let known = options.resizes ? views.map(\.knownVoters) + [3] : [options.servers - options.observers]
         let spare = ((known.min() ?? 1) - 1) / 2
         guard lacking.count <= spare, let target = lacking.count < spare ? wanted : lacking.first,
             world.processes[target].isUp
         else { return false }
-        // Two faults on one disk can hide each other: a short log, and the loss of the mark that would show it.
+        // Two faults on one disk can mask each other: one shortens the log, and the other removes the marker that would
+        // reveal this.
         guard !lacking.contains(target) || fault.kind == .emptyDisk || fault.kind == .foreignDisk else { return false }
         end(target, powerLoss: false, survival: .everything, restartAt: until)
         world.judge.damaged(server: target)
@@ -24,7 +25,7 @@ extension Simulation {
             }
             return true
         }
-        // Most files are old, and their damage does no harm.
+        // Most files are old, and damaging them does no harm, so half of the faults hit the newest log.
         let newestLog = all.last { $0.contains("/log.") }
         let path = (fault.choice >> 40 & 1 == 0 ? newestLog : nil) ?? all[Int(fault.choice % UInt64(all.count))]
         let bytes = disks[target].contents(of: path) ?? []

@@ -61,7 +61,8 @@ extension Simulation {
         world.queue.plan(.rollout, 0, stamp: 0, at: world.time + pause)
     }
 
-    /// Restarts one host with its next list. The rollout heeds no readiness probe, so it may cost the quorum.
+    /// Restarts one host with its next list. The rollout ignores readiness probes, so it may cost the ensemble its
+    /// quorum.
     mutating func advanceRollout() {
         guard phase == .safety else { return }
         if hasBegun, let host = world.rollout?.step() { redeploy(host) }

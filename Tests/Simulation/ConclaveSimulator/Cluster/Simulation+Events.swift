@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Tells the processes what happens.
+/// Delivers events to the processes.
 extension Simulation {
     mutating func dispatch(_ planned: EventQueue.Planned) {
         let event = planned.event
@@ -16,7 +16,7 @@ extension Simulation {
             world.connectArrives(at: index, stamp: event.stamp)
         case .timer:
             guard event.stamp == world.processes[index].incarnation, world.processes[index].isUp else { return }
-            // A later timer event was overtaken by an earlier one.
+            // Ignore a timer event that an earlier one has superseded.
             guard planned.time == world.processes[index].timerAt else { return }
             guard isAwake(index, planned) else { return }
             world.processes[index].timerAt = .max
@@ -41,7 +41,7 @@ extension Simulation {
         }
     }
 
-    /// Whether a process can be told something; if it is paused, the event comes again when it goes on.
+    /// Returns whether the process can receive the event now. If it is paused, the event is postponed until it resumes.
     private mutating func isAwake(_ process: Int, _ planned: EventQueue.Planned) -> Bool {
         world.starve(process)
         let until = world.processes[process].pausedUntil
@@ -50,7 +50,7 @@ extension Simulation {
             world.queue.postpone(planned, to: until)
             return false
         }
-        // Whoever wakes up may look at its timers first, or at what has come meanwhile.
+        // A process that resumes may handle its timers either before or after the events that arrived during the pause.
         let at = until + (world.networkRandom.chance(perMille: 500) ? world.networkRandom.below(2_000_000) : 0)
         world.processes[process].timerAt = at
         world.queue.postpone(planned, to: at)

@@ -1,20 +1,20 @@
 import ConclaveCore
 
-/// What a fault did, so that it can be undone.
+/// The changes that a fault has made, recorded so that they can be undone.
 struct ActiveFault: Sendable {
     var process = 0
-    /// Ways that are cut.
+    /// The one-way network paths that the fault has cut.
     var cuts: [(from: Int, to: Int)] = []
-    /// Ways that are slower, and by how much.
+    /// The one-way network paths that the fault has slowed down, each with its extra delay.
     var delays: [(from: Int, to: Int, by: Int64)] = []
     var storm: Int64 = 0
     var diskDelay: Int64 = 0
-    /// For flapping: when it ends for good.
+    /// The time at which a flapping fault ends for good.
     var until: Int64 = 0
     var isCutNow = true
 }
 
-/// Carries out the plan.
+/// Carries out the fault plan.
 extension Simulation {
     mutating func begin(fault index: Int) {
         guard phase == .safety else { return }
@@ -89,7 +89,7 @@ extension Simulation {
         }
     }
 
-    /// Another process than `process`, chosen among the first `count`.
+    /// Picks one of the first `count` processes other than `process`.
     private func other(than process: Int, among count: Int, _ choice: UInt64) -> Int {
         let place = Int(choice % UInt64(max(1, count - 1)))
         return place < process ? place : place + 1
@@ -109,7 +109,7 @@ extension Simulation {
         func both(_ pairs: [(Int, Int)]) -> [(from: Int, to: Int)] {
             pairs.flatMap { [(from: $0.0, to: $0.1), (from: $0.1, to: $0.0)] }
         }
-        /// Pairs of servers that `separates` wants apart.
+        /// Returns the pairs of servers for which `separates` is true.
         func serverPairs(_ separates: (Int, Int) -> Bool) -> [(Int, Int)] {
             isServer.flatMap { first in
                 isServer.filter { $0 > first && separates(first, $0) }.map { (first, $0) }
@@ -140,7 +140,7 @@ extension Simulation {
     private func side(_ server: Int, _ choice: UInt64) -> Bool { choice >> UInt64(server) & 1 == 0 }
 
     private mutating func slow(_ fault: PlannedFault, _ target: Int, _ active: inout ActiveFault) -> Bool {
-        // Up to a second for one message; less where everything is slow.
+        // A message is delayed by up to a second, and by less if the fault slows down many paths.
         let delay = Int64(1 + fault.choice % 1_000) * 1_000_000
         switch fault.kind {
         case .slowNetwork:

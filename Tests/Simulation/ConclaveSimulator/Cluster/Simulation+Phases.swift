@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// From faults to rest: the phases of a run and what is asked of the cluster in each.
+/// The phases of a run, from fault injection to quiescence, and what the cluster must achieve in each.
 extension Simulation {
-    /// How often the cluster is looked at while it heals and settles.
+    /// The interval, in nanoseconds, at which the cluster is checked while it heals and settles.
     private static var lookEvery: Int64 { 20_000_000 }
 
     mutating func advancePhase() {
@@ -35,7 +35,7 @@ extension Simulation {
         if phase != .done { world.queue.plan(.phase, 0, stamp: 0, at: world.time + Self.lookEvery) }
     }
 
-    /// Ends everything that is wrong, at once, and starts whoever is down. Pauses and stalls have ended before.
+    /// Ends all faults at once and restarts every process that is down. Pauses and stalls have already ended by now.
     private mutating func heal() {
         phase = .healing
         healingBegan = world.time
@@ -71,7 +71,7 @@ extension Simulation {
     }
     private var isResized: Bool { world.rollout?.isComplete ?? (!options.resizes || world.view.resizings >= 3) }
 
-    /// A leader, whom all follow, and an answer for each client since healing began.
+    /// Whether there is a leader that all servers follow, and each client has had a write answered since healing began.
     private var isHealed: Bool {
         guard isResized, world.view.leader != nil, mustServe.allSatisfy({ world.view.servers[$0].applied != nil })
         else {
@@ -80,7 +80,7 @@ extension Simulation {
         return clients.indices.allSatisfy { (clients[$0]?.answeredWrites ?? 0) > writesBeforeHealing[$0] }
     }
 
-    /// Clients are done, and all servers show the whole committed history.
+    /// Whether all clients have finished and all servers have applied the whole committed history.
     private var isSettled: Bool {
         guard clients.allSatisfy({ $0?.isFinished ?? false }), world.view.leader != nil else { return false }
         return mustServe.allSatisfy { world.view.servers[$0].applied == world.view.committedTip }
@@ -124,7 +124,7 @@ extension Simulation {
 
     // MARK: The end
 
-    /// Everything that any client saw, judged as a whole.
+    /// Checks the combined history of everything that the clients saw.
     mutating func judgeHistory() {
         let testimony = Testimony<Client>(
             options: options, committed: world.view.committedEntries, witnesses: witnesses,

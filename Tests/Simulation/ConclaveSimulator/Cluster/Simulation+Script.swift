@@ -1,13 +1,14 @@
-/// A run that a test leads by hand, in place of ``Simulation/run()``. It must stay within the time for faults.
+/// Lets a test drive a run step by step, in place of ``Simulation/run()``. The test must stay within the safety phase,
+/// in which faults are allowed.
 extension Simulation {
-    /// Lets about so much time pass, or less if a promise is broken.
+    /// Runs for about this much simulated time, or until an invariant is violated.
     package mutating func advance(milliseconds: Int64) {
         if eventCount == 0 { begin() }
         let end = world.time + milliseconds * 1_000_000
         while world.time < end, world.violation == nil, step() {}
     }
 
-    /// Nothing passes between these processes and all others. No connection is closed.
+    /// Partitions these processes from all others, without closing any connection.
     package mutating func cutOff(_ side: [Int]) {
         for inside in side {
             for outside in world.processes.indices where !side.contains(outside) {
@@ -22,7 +23,7 @@ extension Simulation {
         world.releaseBlocked()
     }
 
-    /// Has a client do something now.
+    /// Runs `body` on a client now, as if the client had received an event.
     package mutating func direct(client index: Int, _ body: (inout Client, inout World) -> Void) {
         guard var client = clients[index].take() else { preconditionFailure("client \(index) has not started") }
         world.current = options.servers + index

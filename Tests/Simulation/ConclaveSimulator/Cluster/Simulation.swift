@@ -17,19 +17,19 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     package internal(set) var world: World
     let serverSetup: Server.Setup
     let clientSetup: Client.Setup
-    /// `nil` while down.
+    /// An element is `nil` while its process is down.
     package internal(set) var servers: [Server?]
     package internal(set) var clients: [Client?]
-    /// Of servers that are down.
+    /// The disks of the servers that are down.
     var disks: [SimulatedDisk]
-    /// Of clients that were killed.
+    /// The records and journals of clients that were killed.
     var buried: [Testimony<Client>.Witness] = []
     var buriedWrites = 0
 
     var phase = Phase.safety
     var phaseDeadline: Int64 = 0
     var activeFaults: [Int: ActiveFault] = [:]
-    /// What each client had answered when healing began.
+    /// For each client, the number of its writes that had been answered when healing began.
     var writesBeforeHealing: [Int] = []
     var healingBegan: Int64 = 0
     var healedAfter: Int64 = 0
@@ -50,10 +50,10 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         disks = [SimulatedDisk](repeating: SimulatedDisk(), count: options.servers)
     }
 
-    /// Keeps a text of what happens; slows the run down.
+    /// Records a readable trace of the run, which slows the run down.
     package mutating func keepTrace(limit: Int = 20_000) { world.trace = Trace(limit: limit) }
 
-    /// Runs to the end, or to the first broken promise.
+    /// Runs to the end, or until the first violation.
     package mutating func run() -> RunReport {
         begin()
         while phase != .done, world.violation == nil, step() {}
@@ -64,7 +64,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
 
     mutating func begin() {
         for process in world.processes.indices {
-            // Not all at the same moment.
+            // Stagger the starts of the processes.
             let start = world.networkRandom.below(50_000_000)
             world.queue.plan(.restart, process, stamp: 0, at: start)
         }
@@ -75,8 +75,8 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         planRolloutStep()
     }
 
-    /// Lets one event happen.
-    /// - Returns: whether there was one.
+    /// Processes the next event.
+    /// - Returns: whether there was an event.
     mutating func step() -> Bool {
         guard let planned = world.queue.next() else { return false }
         eventCount += 1
@@ -125,7 +125,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         attend(process)
     }
 
-    /// Ends a process and gives its disk the shape that this end leaves.
+    /// Ends a process. A server's disk is left in the state that this kind of crash would produce.
     mutating func end(_ process: Int, powerLoss: Bool, survival: Survival, restartAt: Int64?) {
         guard world.processes[process].isUp else { return }
         world.current = process
@@ -154,7 +154,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         if let restartAt { world.queue.plan(.restart, process, stamp: 0, at: restartAt) }
     }
 
-    /// Lets the storage thread begin its oldest order and crash in the middle of it.
+    /// Lets the storage thread begin its oldest operation, and crashes the disk in the middle of it.
     mutating func crashStorage(of process: Int, afterOperations count: Int) {
         guard world.processes[process].storageOrders > 0, let operation = servers[process]?.disk.operationCount else {
             return
@@ -167,12 +167,12 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         world.processes[process].stopReason = nil
     }
 
-    /// After a process was told something: has it ended itself, and when does it want to be called?
+    /// Follows up on an event: ends the process if it has asked to stop, and otherwise schedules its next timer.
     mutating func attend(_ process: Int) {
         if let reason = world.processes[process].stopReason {
             world.note("stops: \(reason)")
             if case .fatal(let text) = reason { world.fail("no server ends without a cause", text) }
-            // A disk that failed once does not fail at the next start, unless a fault says so again.
+            // A disk that failed once works at the next start, unless another fault hits it.
             let pause = 20_000_000 + world.networkRandom.below(reason == .restart ? 50_000_000 : 1_000_000_000)
             end(process, powerLoss: false, survival: .processOnly, restartAt: world.time + pause)
             return
@@ -183,7 +183,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         guard let deadline else { return }
         let due = world.processes[process].clock.time(of: deadline)
         guard due < world.processes[process].timerAt else { return }
-        // Never at once: a process that always wants to be called must not stop time.
+        // A timer never fires at once, or a process whose deadline is always due would keep time from advancing.
         let jitter = world.networkRandom.below(options.timerJitterMicroseconds * 1_000)
         let (at, overflow) = max(due, world.time + 20_000).addingReportingOverflow(jitter)
         guard !overflow else { return }

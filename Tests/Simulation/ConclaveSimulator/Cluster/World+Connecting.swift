@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// How connections come about and how machines lose them: the part of the network that no process orders.
+/// How connections are established and lost. This part of the network acts without a call from a process.
 extension World {
-    /// What the machine that is dialled does; its process learns of it later.
+    /// Handles a connection request at the dialled machine. The process on that machine learns of the connection later.
     mutating func connectArrives(at end: Int, stamp: UInt32) {
         let line = end >> 1
         let own = end ^ 1
@@ -24,13 +24,13 @@ extension World {
             return
         }
         ends[end].state = .open
-        // Nothing overtakes the news that the connection is there.
+        // No data may arrive before the dialler has learned that the connection is established.
         ends[own].lastArrival = answer
         queue.plan(.accepted, end, stamp: stamp, at: time)
         queue.plan(.dialSucceeds, own, stamp: stamp, at: answer)
     }
 
-    /// - Returns: whether the process is to be told.
+    /// - Returns: whether the process must be notified.
     mutating func completeDial(of end: Int, succeeded: Bool) -> Bool {
         guard ends[end].state == .dialling else { return false }
         if succeeded {
@@ -43,8 +43,9 @@ extension World {
         return true
     }
 
-    /// Something was sent to a side that is gone. A machine that is up answers with a reset, another not at all.
-    /// - Returns: whether the sender is to be told.
+    /// Handles data that was sent to a peer that is gone. If the peer's machine is up, it answers with a reset;
+    /// otherwise nothing answers.
+    /// - Returns: whether the sender must be notified.
     mutating func bounce(to end: Int) -> Bool {
         let (own, other) = (Int(ends[end].process), Int(ends[end ^ 1].process))
         guard ends[end].state == .open, processes[other].isMachineUp, !reach.isCut(own, other),
@@ -55,20 +56,20 @@ extension World {
         return true
     }
 
-    /// Breaks a connection for both sides; what is on its way is lost.
+    /// Resets a connection at both ends. Data in flight is lost.
     mutating func reset(line: Int) {
         guard ends[line * 2].state == .open, ends[line * 2 + 1].state == .open else { return }
         for end in [line * 2, line * 2 + 1] {
             ends[end].discard()
             ends[end].lastArrival = time
-            // As if the other side had closed.
+            // Each end sees the reset as if its peer had closed the connection.
             endOther(of: end ^ 1, after: networkRandom.below(1_000_000))
         }
     }
 
-    /// Takes all connections from a process that is no more.
+    /// Drops all connections of a process that has ended.
     ///
-    /// - Parameter silently: nobody closes them: the machine has lost its power.
+    /// - Parameter silently: whether the peers get no notice, because the machine has lost power.
     mutating func loseConnections(of process: Int, silently: Bool) {
         for end in ends.indices where Int(ends[end].process) == process {
             guard ends[end].state == .open || ends[end].state == .dialling else { continue }
@@ -76,7 +77,7 @@ extension World {
             ends[end].state = .closed
             ends[end].discard()
             if !silently || wasDialling {
-                // What the process had not read makes its machine answer with a reset, which drops what is on its way.
+                // If the process left data unread, its machine answers with a reset, which drops the data in flight.
                 if networkRandom.chance(perMille: 300) { ends[end ^ 1].discard() }
                 endOther(of: end, after: delay(process, Int(ends[end ^ 1].process)))
             }
@@ -84,7 +85,7 @@ extension World {
         }
     }
 
-    /// The lines that are open at both ends, in order; `between` leaves out those of other processes.
+    /// Returns the lines that are open at both ends, in order. If `process` is given, only its lines are returned.
     func openLines(of process: Int? = nil) -> [Int] {
         lines.indices.filter { line in
             let (first, second) = (ends[line * 2], ends[line * 2 + 1])

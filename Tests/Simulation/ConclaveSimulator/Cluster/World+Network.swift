@@ -1,14 +1,15 @@
 import ConclaveCore
 
-/// Connections as TCP gives them: bytes in order or the end, never lost or doubled in between.
+/// Connections with the guarantees of TCP: bytes arrive in order until the connection ends, and none is lost or
+/// duplicated before that.
 ///
-/// A cut keeps bytes back, as retransmission does; what was sent arrives some time after the cut has been mended. A
-/// process that is killed closes its connections, one that loses power does not: the other side is left with half a
-/// connection and learns of it when it sends something after the machine is back.
+/// A cut holds bytes back, as retransmission does, and they arrive some time after the cut has been mended. A process
+/// that is killed closes its connections, but one that loses power does not. Its peer is left with a half-open
+/// connection, and notices this when it sends something after the machine is back.
 extension World {
-    // MARK: Orders of processes
+    // MARK: Calls from processes
 
-    /// Dials a server; `dialled(_:)` or `dialFailed(_:)` follows, unless the link is closed before.
+    /// Dials a server. `dialled(_:)` or `dialFailed(_:)` follows, unless the link is closed first.
     package mutating func dial(_ process: Int, _ port: Port) -> Link {
         let line = takeLine(port)
         let (own, other) = (line * 2, line * 2 + 1)
@@ -26,8 +27,8 @@ extension World {
         return link
     }
 
-    /// Sends bytes; what is sent on a connection that is gone is lost without a word, as a socket does until it is
-    /// read.
+    /// Sends bytes. Bytes that are sent on a dead connection are lost silently, just as a real socket reports no error
+    /// until it is read.
     package mutating func send(_ bytes: [UInt8], on link: Link) {
         guard !isMuted, !bytes.isEmpty, let own = openEnd(link) else { return }
         let other = own ^ 1
@@ -41,7 +42,7 @@ extension World {
         if bytes.count > 1, networkRandom.chance(perMille: options.network.splitsPerMille) {
             let cut = 1 + networkRandom.index(below: bytes.count - 1)
             enqueue(Array(bytes[..<cut]), at: arrival, to: other)
-            // The pieces travel one behind the other.
+            // The second piece follows the first, so the distance between the sites counts only once.
             arrival += delay(from, to) - distance(from, to)
             enqueue(Array(bytes[cut...]), at: arrival, to: other)
         } else {
@@ -49,7 +50,8 @@ extension World {
         }
     }
 
-    /// Whether more may be sent without piling up; if not, `drained(_:)` follows when it may.
+    /// Returns whether more can be sent without exceeding the window. If not, `drained(_:)` is called once there is
+    /// room.
     package mutating func hasRoom(_ link: Link) -> Bool {
         guard let own = openEnd(link) else { return true }
         guard ends[own ^ 1].incomingBytes > options.network.windowBytes else { return true }
@@ -57,14 +59,16 @@ extension World {
         return false
     }
 
-    /// Stops reading a connection, or goes on: what comes meanwhile waits, and so does its end.
+    /// Pauses or resumes reading from a connection. While reading is paused, incoming data and the peer's close both
+    /// wait.
     package mutating func setReading(_ reads: Bool, on link: Link) {
         guard !isMuted, let own = openEnd(link) else { return }
         ends[own].isPaused = !reads
         planDelivery(to: own)
     }
 
-    /// Ends a connection, or gives up dialling. What was sent before still arrives; what arrives is thrown away.
+    /// Closes a connection, or abandons a dial. Data that was already sent still arrives, but incoming data is
+    /// discarded.
     package mutating func close(_ link: Link) {
         guard !isMuted, ends.indices.contains(link.end), lines[link.end >> 1].generation == link.generation else {
             return
@@ -80,7 +84,7 @@ extension World {
         recycle(own >> 1)
     }
 
-    // MARK: Underneath
+    // MARK: Internals
 
     /// How long a message takes from one process to another.
     mutating func delay(_ from: Int, _ to: Int) -> Int64 {
@@ -92,7 +96,7 @@ extension World {
         return delay + reach.extraDelay(from, to) + distance(from, to)
     }
 
-    /// The position of the process's own end, if the connection is open there.
+    /// Returns the index of the process's own end of the link, or `nil` if that end is not open.
     func openEnd(_ link: Link) -> Int? {
         let end = link.end
         guard end < ends.count, lines[end >> 1].generation == link.generation, ends[end].state == .open else {
@@ -141,7 +145,7 @@ extension World {
         queue.plan(.delivery, end, stamp: lines[end >> 1].generation, at: arrival)
     }
 
-    /// Tells the other side of a connection that it has ended, behind everything that is on its way.
+    /// Notifies the peer that the connection has ended, after all data that is in flight.
     mutating func endOther(of own: Int, after delay: Int64) {
         let other = own ^ 1
         switch ends[other].state {
@@ -150,7 +154,7 @@ extension World {
         }
     }
 
-    /// What has come for an end, if its time has come and nothing keeps it back.
+    /// Takes the next chunk for an end, if the chunk is due and nothing holds it back.
     mutating func takeDelivery(to end: Int) -> LineEnd.Chunk? {
         ends[end].isPlanned = false
         guard ends[end].state == .open, !ends[end].isPaused, let first = ends[end].incoming.first else { return nil }
@@ -163,7 +167,7 @@ extension World {
             return nil
         }
         guard var chunk = ends[end].incoming.popFirst() else { return nil }
-        // What came meanwhile is read at once, now and then.
+        // Chunks that have already arrived are sometimes merged into one read.
         while !chunk.isEnd, let next = ends[end].incoming.first, !next.isEnd, next.arrival <= time,
             networkRandom.chance(perMille: 600), let more = ends[end].incoming.popFirst()
         {
@@ -183,7 +187,8 @@ extension World {
         return chunk
     }
 
-    /// Lets go what mended ways have kept back; each connection after a pause of its own.
+    /// Releases the data that was held back on paths that are now mended. Each connection resumes after its own random
+    /// delay.
     mutating func releaseBlocked() {
         for end in ends.indices where ends[end].isBlocked {
             let (from, to) = (Int(ends[end ^ 1].process), Int(ends[end].process))

@@ -1,31 +1,31 @@
 import ConclaveCore
 
-/// Everything around the processes: time, network, disks' speed, chance, and the judge.
+/// The environment of the processes: time, the network, the speed of disks, randomness and the judge.
 ///
-/// The processes give their orders here. Which of them is speaking is known from who was called: a process only ever
-/// acts while it is being told something.
+/// Processes act by calling the world. The world knows which process is calling, because a process acts only while it
+/// handles an event that the simulator has delivered to it.
 package struct World: Sendable {
     package let options: SimulationOptions
     /// True time in nanoseconds, from the start of the run.
     package internal(set) var time: Int64 = 0
     package internal(set) var judge: Judge
-    /// What is known of the cluster.
+    /// The judge's view of the cluster.
     package var view: ClusterView { judge.view }
     package internal(set) var stability = Stability()
     package internal(set) var violation: Violation?
     package internal(set) var digest = TraceDigest()
     package internal(set) var trace: Trace?
     package internal(set) var faultCounts = FaultCounts()
-    /// They hear every step of the servers, and know nothing of the judge.
+    /// The checkers receive every step of the servers, and are independent of the judge.
     package var checkers: [any StepChecker] = []
     /// The deployed member lists, if the run has ``SimulationOptions/hasRollouts``.
     package var rollout: Rollout?
 
     var queue = EventQueue()
     var processes: [ProcessState]
-    /// Of the process that is being told something.
+    /// The index of the process that is handling the current event.
     var current = 0
-    /// What a dying process says is not heard.
+    /// Whether calls from the current process are ignored, because it is in the middle of a crash.
     var isMuted = false
     private var lastMoment: UInt64 = 0
 
@@ -56,7 +56,7 @@ package struct World: Sendable {
         }
     }
 
-    /// A world for a process that nobody tells anything: whatever it says is not heard.
+    /// Returns a muted world, which ignores every call, for a process that is created outside a simulation.
     package static func nowhere() -> World {
         var options = SimulationOptions(seed: 0)
         (options.servers, options.clients) = (1, 0)
@@ -67,15 +67,15 @@ package struct World: Sendable {
 
     // MARK: What a process may know
 
-    /// Its place among all processes, servers first, from 0.
+    /// The index of the current process, counted from 0. Servers come before clients.
     package var process: Int { current }
     package var serverCount: Int { options.servers }
-    /// Bit n: server n votes.
+    /// Bit n is set if server n votes.
     package var voters: UInt64 { judge.view.voters }
-    /// The clock of the process, which counts suspend.
+    /// The monotonic clock of the process. It keeps running while the process is suspended.
     package var now: Instant { processes[current].clock.instant(at: time) }
     package var wall: WallTime { processes[current].clock.wall(at: time) }
-    /// Chance, of the process alone.
+    /// The process's own random number generator.
     package var random: SeededRandom {
         get { processes[current].random }
         _modify { yield &processes[current].random }
@@ -87,28 +87,30 @@ package struct World: Sendable {
         set { processes[current].sessionFile = newValue }
     }
 
-    /// The true time at which the clock of the process will show a moment, as it goes now: for judges, not for processes.
+    /// Returns the true time at which the process's clock will show `instant`, at its present rate. This is meant for
+    /// judges; the logic of a process must not use it.
     package func trueTime(of instant: Instant) -> Int64 { processes[current].clock.time(of: instant) }
 
-    /// A number that grows from call to call: the order in which things happened, whatever the clocks say.
+    /// Returns a number that grows with each call. It orders events independently of any clock.
     package mutating func moment() -> UInt64 {
         lastMoment += 1
         return lastMoment
     }
 
-    // MARK: Orders
+    // MARK: Actions of a process
 
-    /// Says whether connections to a port are taken; at first none are.
+    /// Starts or stops accepting connections on a port. A process begins without listening on any port.
     package mutating func listen(on port: Port, _ listens: Bool = true) {
         let bit = UInt8(1) << port.rawValue
         if listens { processes[current].listening |= bit } else { processes[current].listening &= ~bit }
     }
 
-    /// Gives the storage thread work, done one after another, each in its time.
+    /// Queues an operation for the storage thread, which carries out one operation after another, each with its own
+    /// latency.
     ///
     /// - Parameters:
-    ///   - syncs: whether it has to wait for the disk itself.
-    ///   - delayMilliseconds: how much longer than usual this work takes.
+    ///   - syncs: whether the operation has to wait for the disk itself.
+    ///   - delayMilliseconds: how much longer than usual the operation takes.
     package mutating func orderStorage(bytes: Int, syncs: Bool = true, delayMilliseconds: Int64 = 0) {
         guard !isMuted else { return }
         let range = options.syncMicroseconds
@@ -120,13 +122,13 @@ package struct World: Sendable {
         queue.plan(.storage, current, stamp: processes[current].incarnation, at: end)
     }
 
-    /// Ends the process as soon as it has returned.
+    /// Ends the process as soon as it has returned from the current event.
     package mutating func stop(_ reason: StopReason) {
         guard !isMuted, processes[current].stopReason == nil else { return }
         processes[current].stopReason = reason
     }
 
-    /// Tells the judge a fact.
+    /// Reports an observation to the judge.
     package mutating func observe(_ observation: Observation) {
         guard !isMuted, violation == nil else { return }
         note("\(observation)")
@@ -138,13 +140,13 @@ package struct World: Sendable {
         if let broken = judge.observe(observation, by: current, at: time, until: end) { fail(broken) }
     }
 
-    /// Puts a line into the trace, if there is one: the text is only made then.
+    /// Adds a line to the trace. The text is evaluated only if the run keeps a trace.
     @inline(__always)
     package mutating func note(_ text: @autoclosure () -> String) {
         if trace != nil { trace?.add(text(), process: current, time: time, servers: options.servers) }
     }
 
-    /// Reports that a promise is broken; the first report ends the run.
+    /// Reports a violation. The first violation ends the run.
     package mutating func fail(_ broken: Violation) {
         guard violation == nil, options.hasJudges else { return }
         violation = broken

@@ -1,37 +1,37 @@
-/// What can go wrong on purpose.
+/// The faults that the simulator can inject.
 ///
-/// Inside one connection nothing is ever lost, doubled or put in another order: TCP does not do that, and the protocols
-/// rest on it. Between connections everything is possible.
+/// Within one connection, data is never lost, duplicated or reordered: TCP guarantees this, and the protocols rely on
+/// it. There is no such guarantee across connections.
 package enum FaultKind: UInt8, Sendable, CaseIterable {
     // Network.
-    /// From one process to another.
+    /// Cuts the path from one server to another, in that direction only.
     case cutOneWay
     case cutBothWays
-    /// A server from all others and from all clients.
+    /// Cuts a server off from all other servers and from all clients.
     case isolate
-    /// A server from the other servers only; its clients still reach it.
+    /// Cuts a server off from the other servers only. Its clients still reach it.
     case isolateFromServers
-    /// Nothing reaches a server, what it says gets out.
+    /// A server receives nothing from the other servers, but its own messages get out.
     case deafen
-    /// What a server says reaches nobody.
+    /// A server's messages reach no other server.
     case mute
-    /// Two sides, at random.
+    /// Partitions the servers into two random groups.
     case split
-    /// Two sides that share one server.
+    /// Partitions the servers into two groups, except for one server that reaches both.
     case bridge
-    /// Everybody reaches only the neighbours.
+    /// Each server reaches only its two neighbours.
     case ring
-    /// Cut and mended again and again.
+    /// Repeatedly cuts and mends the path between two servers.
     case flap
     case slowPath
-    /// Everything to and from one process.
+    /// Delays all traffic to and from one process.
     case slowProcess
-    /// Everything.
+    /// Delays all traffic.
     case slowNetwork
     case resetConnection
     case resetProcess
     case resetEverything
-    /// One connection is silent in both directions, then goes on.
+    /// One connection delivers nothing in either direction for a while, and then resumes.
     case stallConnection
     case isolateClient
     case cutClient
@@ -39,18 +39,18 @@ package enum FaultKind: UInt8, Sendable, CaseIterable {
     // Processes.
     case kill
     case killAll
-    /// Connections stay half open, what was not synced may be lost.
+    /// Connections stay half open, and data that was not synced may be lost.
     case powerLoss
     case powerLossAll
-    /// As SIGSTOP.
+    /// Suspends a server, as SIGSTOP does.
     case pause
     case pauseMost
-    /// Killed again soon after each start.
+    /// Kills a server, and kills it again soon after each of its next starts.
     case restartLoop
-    /// Killed while the storage thread is at work.
+    /// Kills a server in the middle of a storage operation.
     case killInStorage
     case powerLossInStorage
-    /// Loses power again while it reads its disk.
+    /// A server loses power, and crashes again while it recovers from its disk.
     case crashInRecovery
     case pauseClient
     case killClient
@@ -62,12 +62,13 @@ package enum FaultKind: UInt8, Sendable, CaseIterable {
     case fillDisk
     case failReading
 
-    // Damage, while the server is down. Never on more servers than may be missing: what they lose the others must still have.
+    // Damage to the disk of a server that is down. It never hits more servers than the ensemble can spare, because the
+    // others must still have what the damaged servers lose.
     case flipBit
     case cutFile
     case loseFile
     case emptyDisk
-    /// It gets a copy of another server's.
+    /// Replaces a server's data with a copy of another server's data.
     case foreignDisk
 
     // Clocks.
@@ -90,7 +91,7 @@ package enum FaultKind: UInt8, Sendable, CaseIterable {
     package static let clocks: [FaultKind] = [.drift, .wallForward, .wallBackward]
 }
 
-/// How often each kind of fault really happened: one that found nothing to break does not count.
+/// How often each kind of fault took effect. A fault that found nothing to break does not count.
 package struct FaultCounts: Sendable, Equatable {
     private var counts = [Int](repeating: 0, count: FaultKind.allCases.count)
 

@@ -1,22 +1,22 @@
 import ConclaveCore
 
-/// Whom a fault is to hit; resolved when it happens.
+/// The server that a fault hits. The target is resolved when the fault begins.
 package enum FaultTarget: Sendable, Equatable {
-    /// Modulo the number of servers.
+    /// The server with this index, modulo the number of servers.
     case server(Int)
-    /// Whoever leads at that moment; server 1 if nobody does.
+    /// The leader at that moment, or server 1 if there is no leader.
     case leader
 }
 
 /// One thing that goes wrong, and for how long.
 package struct PlannedFault: Sendable, Equatable {
     package var kind: FaultKind
-    /// After the start of the run.
+    /// When the fault begins, counted from the start of the run.
     package var atMilliseconds: Int64
-    /// Until it is mended, restarted or resumed. Shorter if the healing phase begins before.
+    /// The time until the path is mended, or the process is restarted or resumed. The healing phase cuts it short.
     package var lastsMilliseconds: Int64
     package var target: FaultTarget
-    /// Whatever else has to be chosen: the other end, the sides of a split, the survivors of a crash.
+    /// Random bits for all other choices, such as the peer, the sides of a split or the survivors of a crash.
     package var choice: UInt64
 
     package init(
@@ -30,9 +30,9 @@ package struct PlannedFault: Sendable, Equatable {
     }
 }
 
-/// Everything that goes wrong in one run, as data: a plan can be printed, changed and cut down.
+/// All faults of one run, as data, so that the plan can be printed, changed and reduced.
 package struct FaultPlan: Sendable, Equatable {
-    /// By time.
+    /// The faults, sorted by time.
     package var faults: [PlannedFault]
 
     package static let none = FaultPlan(faults: [])
@@ -41,7 +41,7 @@ package struct FaultPlan: Sendable, Equatable {
 
     /// Draws a plan.
     ///
-    /// Each seed uses some of the profile's kinds only, at a rate of its own: such runs differ more from each other
+    /// Each seed uses only some of the profile's kinds of fault, at its own rate. Such runs differ more from each other
     /// than runs with a little of everything ("swarm testing": Groce and others, ISSTA 2012).
     package static func drawn(seed: UInt64, profile: FaultProfile, safetyMilliseconds: Int64) -> FaultPlan {
         var random = SeededRandom(seed: seed ^ 0x6661_756C_7473_2121)
@@ -99,7 +99,8 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds })
     }
 
-    /// One leader after the other is cut off or paused for long enough to be replaced, and its clock goes at another rate before.
+    /// Each leader in turn is cut off or paused for long enough to be replaced. A change of clock drift precedes each
+    /// of these faults.
     private static func leaders(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
         var time = random.between(300...700)
@@ -115,7 +116,8 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: faults)
     }
 
-    /// Clients pause or are cut off for about a session timeout. The network is slow before, so that answers are under way.
+    /// Clients are paused or cut off for about a session timeout. The network is slowed down just before, so that
+    /// answers are in flight.
     private static func expiries(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
         func add(_ kind: FaultKind, at time: Int64, lasting range: ClosedRange<Int64>) {
@@ -159,15 +161,16 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds })
     }
 
-    /// Two servers go one after the other and come back the other way round. Whoever leads goes just before the one comes back,
-    /// which then begins with an epoch that has no transactions, and again before the other does: so one that has just caught up
-    /// may have to help the one that was away longest.
+    /// Two servers go down one after the other, and return in the opposite order. The leader goes down just before the
+    /// first of them returns, so that this server begins in an epoch without transactions. The leader goes down again
+    /// before the second one returns. A server that has only just caught up may therefore have to synchronise the
+    /// server that was away longest.
     private static func absences(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
         var time = random.between(300...1_000)
         while time < safetyMilliseconds {
             let first = Int(random.below(64))
-            // Mostly the last of three or five, which leads next if it has caught up.
+            // Usually pick the last of three or five servers, because it becomes the next leader if it has caught up.
             let second = random.chance(perMille: 700) ? 14 : first + 1 + Int(random.below(3))
             let gone = time + random.between(50...500)
             let back = gone + random.between(300...1_500)
@@ -194,12 +197,12 @@ package struct FaultPlan: Sendable, Equatable {
 package struct FaultProfile: Sendable, Equatable {
     package var name: String
     package var kinds: [FaultKind]
-    /// How many of a thousand kinds one seed uses.
+    /// The probability, per mille, that a seed uses a given kind.
     package var kindsPerMille: Int64 = 350
-    /// Between faults, on average.
+    /// The range from which a seed draws its average time between faults.
     package var intervalMilliseconds: ClosedRange<Int64> = 100...3_000
     package var durationMilliseconds: ClosedRange<Int64> = 20...6_000
-    /// How many at most.
+    /// The maximum number of faults in a plan.
     package var limit = 80
 
     package init(_ name: String, _ kinds: [FaultKind]) {
@@ -208,7 +211,7 @@ package struct FaultProfile: Sendable, Equatable {
     }
 
     package static let none = FaultProfile("none", [])
-    /// Whatever a server must survive by itself.
+    /// Every fault that a server must survive without help.
     package static let everything = FaultProfile(
         "everything", FaultKind.allCases.filter { !FaultKind.damage.contains($0) })
     package static let network = FaultProfile("network", FaultKind.network)
@@ -216,7 +219,7 @@ package struct FaultProfile: Sendable, Equatable {
         "disks", FaultKind.disks + [.kill, .powerLoss, .powerLossAll, .killInStorage, .powerLossInStorage])
     package static let clocks = FaultProfile("clocks", FaultKind.clocks + [.pause, .pauseClient, .cutClient, .isolate])
 
-    /// Crashes close upon each other, so that some hit a server in the middle of catching up.
+    /// Crashes in quick succession, so that some hit a server that is still catching up.
     package static let crashes: FaultProfile = {
         var profile = FaultProfile(
             "crashes",
@@ -230,7 +233,7 @@ package struct FaultProfile: Sendable, Equatable {
         return profile
     }()
 
-    /// Long silences, in which sessions end, and everything that makes one side believe what the other does not.
+    /// Long silences, in which sessions expire, and the faults that make client and server disagree about a session.
     package static let sessions: FaultProfile = {
         var profile = FaultProfile(
             "sessions",
@@ -243,10 +246,10 @@ package struct FaultProfile: Sendable, Equatable {
         return profile
     }()
 
-    /// Long absences of several servers, in an order of their own: see ``FaultPlan``.
+    /// Long absences of several servers, in a particular order: see ``FaultPlan``.
     package static let absences = FaultProfile("absences", [.kill, .powerLoss])
 
-    /// Leaders that are replaced while their clients still ask them: see ``FaultPlan``.
+    /// Leaders that are replaced while their clients still send them requests: see ``FaultPlan``.
     package static let leaders = FaultProfile("leaders", [.isolateFromServers, .pause, .drift])
 
     /// Clients that return at about the moment at which their sessions expire: see ``FaultPlan``.
@@ -255,12 +258,12 @@ package struct FaultProfile: Sendable, Equatable {
     /// Crashes in the middle of a new leader's first synchronisation: see ``FaultPlan``.
     package static let synchronisations = FaultProfile("synchronisations", [.kill, .powerLoss])
 
-    /// For runs with ``Physics``, in which a quorum is always well: see ``Stability``.
+    /// For runs with ``Physics``, in which a quorum is always healthy: see ``Stability``.
     package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
     /// For runs with ``SlowSyncs``.
     package static let slowDisks = FaultProfile("slow-disks", [.kill, .pause])
 
-    /// Comes on top of another profile: see ``SimulationOptions/damagesDisks``.
+    /// Disk damage, which is added to the faults of another profile: see ``SimulationOptions/damagesDisks``.
     fileprivate static let damage: FaultProfile = {
         var profile = FaultProfile("damage", FaultKind.damage)
         profile.kindsPerMille = 600
@@ -269,7 +272,7 @@ package struct FaultProfile: Sendable, Equatable {
         return profile
     }()
 
-    /// What every cluster must stand.
+    /// The profiles that every cluster must withstand.
     package static let all: [FaultProfile] = [
         .none, .everything, .network, .disks, .clocks, .crashes, .sessions, .absences,
     ]

@@ -1,23 +1,23 @@
 import ConclaveCore
 
-/// Judges everything that clients saw against what the servers committed.
+/// Checks everything that clients saw against what the servers committed.
 ///
-/// The committed history gives the order, so that nothing has to be searched: a write that was answered stands at the
-/// zxid of its answer, one whose answer was lost stands where the history has it, or nowhere. What remains is to replay
-/// the history in a model and to compare.
+/// The committed history fixes the order of writes, so no search is needed. An answered write has the zxid of its
+/// answer. A write whose answer was lost is either found in the history or never happened. The judge then replays the
+/// history in a reference model and compares the answers.
 ///
-/// Source: anchors of this project: linearizability by search (Wing and Gong 1993, Lowe 2017) is only needed where the
-/// order is unknown; see ``LinearizabilitySearch`` for that.
+/// Source: a search for a linearization (Wing and Gong 1993, Lowe 2017) is needed only where the order is unknown; see
+/// ``LinearizabilitySearch`` for that case.
 package struct HistoryJudge<Model: ReferenceModel> {
     package typealias Record = ClientRecord<Model.Request, Model.Response, Model.WatchKey>
 
-    /// A broken promise, without time: that of the whole history.
+    /// A violation. It has no time, because it concerns the whole history.
     package struct Finding: Equatable, Sendable {
         package let rule: String
         package let detail: String
     }
 
-    /// Something at a zxid.
+    /// A write, a read, the end of a session or the removal of a node, placed at its zxid.
     struct Event {
         enum What {
             case write(record: Int, operation: Int)
@@ -46,16 +46,16 @@ package struct HistoryJudge<Model: ReferenceModel> {
         self.records = records
     }
 
-    /// The first finding.
+    /// Returns the first violation, or `nil` if the history is correct.
     package func judge() -> Finding? {
         var timeline: [Event] = []
         if let finding = arrange(&timeline) { return finding }
         return checkRealTime(timeline) ?? checkSessions() ?? checkStrongReads(timeline) ?? replay(timeline)
     }
 
-    /// Puts everything into the order of zxids.
+    /// Builds the timeline of all events, sorted by zxid.
     private func arrange(_ timeline: inout [Event]) -> Finding? {
-        // Only asked for single keys, never iterated.
+        // This dictionary is never iterated, so its order cannot affect the result.
         var writes: [RequestKey: (record: Int, operation: Int)] = [:]
         for (number, record) in records.enumerated() {
             for (index, operation) in record.operations.enumerated() {
@@ -116,7 +116,7 @@ package struct HistoryJudge<Model: ReferenceModel> {
         return nil
     }
 
-    /// A write that began after another one was answered has a later place in the history.
+    /// Checks that a write that began after another write was answered comes later in the history.
     private func checkRealTime(_ timeline: [Event]) -> Finding? {
         var latest: (askedAt: UInt64, zxid: Zxid) = (0, .zero)
         for event in timeline {
@@ -133,10 +133,12 @@ package struct HistoryJudge<Model: ReferenceModel> {
         return nil
     }
 
-    /// Nobody had been shown a newer state than that of a strong read when it was asked for.
+    /// Checks that a strong read returns a state at least as new as any that a client had seen before the read was
+    /// sent.
     private func checkStrongReads(_ timeline: [Event]) -> Finding? {
         var latest: (askedAt: UInt64, zxid: Zxid) = (0, .zero)
-        /// The same among those in front of the last change. The begin of an epoch is a newer zxid, and no change.
+        /// The value of `latest` before the most recent change. A new epoch raises the zxid, but does not count as a
+        /// change.
         var outdated = latest
         for event in timeline {
             if !event.isRead { outdated = latest }
@@ -160,7 +162,8 @@ package struct HistoryJudge<Model: ReferenceModel> {
 
     // MARK: Sessions
 
-    /// Answers come in the order of the questions, and no session ever sees an older state than before.
+    /// Checks that a session's answers come in the order of its requests, and that it never sees an older state than
+    /// before.
     private func checkSessions() -> Finding? {
         for record in records {
             var session = SessionID.none

@@ -1,15 +1,15 @@
-/// Looks for an order of concurrent operations that one server without faults could have followed.
+/// Searches for an order of concurrent operations that a single fault-free server could have followed.
 ///
-/// For histories whose order nobody tells, such as reads that promise to be linearizable. Goes through the operations
-/// in the order of time, tries each that may come next, and remembers what it has been through: a set of operations
-/// together with the state they lead to is tried once.
+/// This is for histories whose order is unknown, such as reads that promise to be linearizable. The search goes through
+/// the operations by time and tries each one that may come next. It remembers each set of completed operations together
+/// with the resulting state, and tries each such pair only once.
 ///
 /// Source: Wing and Gong, Testing and verifying concurrent objects (1993); Lowe, Testing for linearizability (2017).
 package struct LinearizabilitySearch<Specification: SequentialSpecification> {
     package struct Operation: Sendable {
         package var request: Specification.Request
         package var askedAt: UInt64
-        /// `nil`: nobody knows whether it happened.
+        /// The response, or `nil` if it is unknown whether the operation took effect.
         package var response: Specification.Response?
         package var answeredAt: UInt64
 
@@ -27,7 +27,7 @@ package struct LinearizabilitySearch<Specification: SequentialSpecification> {
     package enum Verdict: Equatable, Sendable {
         case linearizable
         case notLinearizable
-        /// More steps than allowed.
+        /// The search exceeded its step limit.
         case undecided
     }
 
@@ -46,9 +46,9 @@ package struct LinearizabilitySearch<Specification: SequentialSpecification> {
         var done = [UInt64](repeating: 0, count: sorted.count / 64 + 1)
         var state = Specification.initialState
         var answered = 0
-        // Asked whether something is in it, never iterated.
+        // This set is never iterated, so its order cannot affect the result.
         var visited: Set<Visited> = []
-        /// The way to here: which operation, and the state before it.
+        /// The operations chosen so far, each with the state before it, for backtracking.
         var path: [(operation: Int, state: Specification.State)] = []
         var next = 0
         var steps = 0
@@ -77,8 +77,8 @@ package struct LinearizabilitySearch<Specification: SequentialSpecification> {
         return .linearizable
     }
 
-    /// The first operation from `start` on that may come next: nothing that is not done was answered before it was
-    /// asked.
+    /// Returns the first operation from `start` on that may come next, with the resulting state. An operation may come
+    /// next if no remaining operation was answered before it was sent.
     private func candidate(
         from start: Int, _ sorted: [Operation], _ done: [UInt64], _ state: Specification.State
     ) -> (Int, Specification.State)? {
@@ -94,13 +94,14 @@ package struct LinearizabilitySearch<Specification: SequentialSpecification> {
     }
 }
 
-/// What one object without faults does.
+/// The behaviour of a single object without faults or concurrency.
 package protocol SequentialSpecification {
     associatedtype Request: Sendable
     associatedtype Response: Sendable
     associatedtype State: Hashable
 
     static var initialState: State { get }
-    /// The state after a request, or `nil` if it could not have been answered like that; no response fits every answer.
+    /// Returns the state after a request, or `nil` if the response is impossible. A `nil` response matches every
+    /// outcome.
     static func step(_ state: State, _ request: Request, _ response: Response?) -> State?
 }

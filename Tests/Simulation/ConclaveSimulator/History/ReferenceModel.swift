@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// What requests mean: the state that one server without faults would have, written from the documentation of the
-/// service and not from its code.
+/// Defines the meaning of requests, as the state of a single fault-free server. A model is written from the
+/// documentation of the service, not from its code.
 package protocol ReferenceModel {
     associatedtype Request: Sendable
     associatedtype Response: Equatable, Sendable
-    /// What a watch can be set on: a node, and what about it.
+    /// The target of a watch: a node, and the aspect of it that is watched.
     associatedtype WatchKey: Hashable, Sendable
 
     init()
@@ -13,13 +13,14 @@ package protocol ReferenceModel {
     mutating func perform(_ request: Request, session: SessionID, zxid: Zxid) -> Response
     /// Answers a read.
     func read(_ request: Request, session: SessionID) -> Response
-    /// Whether the answer to a read must show everything that anybody had seen before it was asked for.
+    /// Whether the answer to a read must reflect everything that any client had seen before the read was sent.
     static func isStrong(_ request: Request) -> Bool
-    /// A session ends.
+    /// Ends a session.
     mutating func close(_ session: SessionID, zxid: Zxid)
-    /// The service takes a node away by itself; where it never does, nothing need be said.
+    /// Removes a node that the service deleted on its own. A model of a service that never does so can omit this
+    /// method.
     mutating func remove(_ path: String, zxid: Zxid)
-    /// What watches must hear of the last write or end of a session, and nothing before that.
+    /// Returns the watch keys that the last write or end of a session triggered, without those of earlier changes.
     mutating func takeChanges() -> [WatchKey]
 }
 
@@ -29,13 +30,13 @@ extension ReferenceModel {
     package mutating func remove(_ path: String, zxid: Zxid) {}
 }
 
-/// One request of a client and what became of it.
+/// One request of a client, with its outcome.
 package struct RecordedOperation<Request: Sendable, Response: Sendable & Equatable>: Sendable {
     package struct Answer: Sendable {
         package var response: Response
-        /// The zxid of the write; for a read, of the state that it saw.
+        /// The zxid of the write, or of the state that the read saw.
         package var zxid: Zxid
-        /// ``World/moment()`` at which the client had it.
+        /// The ``World/moment()`` at which the client received the answer.
         package var moment: UInt64
     }
 
@@ -44,26 +45,26 @@ package struct RecordedOperation<Request: Sendable, Response: Sendable & Equatab
     package var request: Request
     package var isWrite: Bool
     package var askedAt: UInt64
-    /// `nil`: still open, or lost with the connection; then it may or may not have happened.
+    /// `nil` if the request is still pending or its answer was lost with the connection. The outcome is then unknown.
     package var answer: Answer?
 }
 
-/// A watch and what the client heard of it.
+/// A watch, and the event that the client received for it.
 package struct RecordedWatch<Key: Hashable & Sendable>: Sendable {
     package var key: Key
     package var session: SessionID
-    /// The state in which the watch was set: that of the read's answer.
+    /// The zxid of the state in which the watch was set, taken from the answer to the read.
     package var setAt: Zxid
     package var setMoment: UInt64
     package var firedMoment: UInt64?
-    /// The client, or its session, let go of it: nothing is expected any more.
+    /// When the watch was removed or its session ended. No event is expected after that.
     package var endedMoment: UInt64?
-    /// The service may miss the change, as it does for a node that was made and removed again while the client was
-    /// away.
+    /// Whether the service may miss the change, as it does if a node is created and deleted while the client is
+    /// disconnected.
     package var mayMiss = false
 }
 
-/// Everything that one client did, in its order.
+/// All requests and watches of one client, in order.
 package struct ClientRecord<Request: Sendable, Response: Sendable & Equatable, WatchKey: Hashable & Sendable>: Sendable
 {
     package private(set) var operations: [RecordedOperation<Request, Response>] = []

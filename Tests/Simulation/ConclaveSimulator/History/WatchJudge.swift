@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// Judges watches: each fires once for the first change behind the state in which it was set, and its client hears of
-/// the change before it sees any state in which the change has happened.
+/// Checks watches. Each watch fires once, for the first change after the state in which it was set. Its client receives
+/// the event before it sees any state that contains the change.
 ///
-/// The second rule covers lost events too: a client that has seen a later state must have heard.
+/// The second rule also catches lost events, because a client that has seen a later state must have received the event.
 struct WatchJudge<Model: ReferenceModel> {
     private typealias Record = HistoryJudge<Model>.Record
 
@@ -14,9 +14,10 @@ struct WatchJudge<Model: ReferenceModel> {
     }
 
     private let records: [HistoryJudge<Model>.Record]
-    /// Watches that wait for a change of a key, by the zxid at which they were set. Asked for single keys only.
+    /// The watches that wait for a change of each key, with the zxids at which they were set. This dictionary is never
+    /// iterated.
     private var waiting: [Model.WatchKey: [Pending]] = [:]
-    /// For each watch the change it must tell of.
+    /// For each watch, the zxid of the change that it must report.
     private var due: [[Zxid?]]
 
     init(_ records: [HistoryJudge<Model>.Record]) {
@@ -29,7 +30,7 @@ struct WatchJudge<Model: ReferenceModel> {
         }
     }
 
-    /// Called in the order of zxids.
+    /// Records that these keys changed. Calls must come in the order of their zxids.
     mutating func changed(_ keys: [Model.WatchKey], at zxid: Zxid) {
         for key in keys {
             guard let pending = waiting[key] else { continue }
@@ -52,7 +53,7 @@ struct WatchJudge<Model: ReferenceModel> {
                 }
                 let seen = firstSight(of: change, by: watch, in: record)
                 if let fired = watch.firedMoment {
-                    // One that may have missed a change hears of a later one.
+                    // A watch that may have missed this change can have fired for a later one.
                     guard let seen, seen < fired, !watch.mayMiss else { continue }
                     return .init(
                         rule: "an event comes before the state it tells of",
@@ -71,11 +72,12 @@ struct WatchJudge<Model: ReferenceModel> {
         return nil
     }
 
-    /// When a session first saw a state in which a change had happened, after it had set a watch for it.
+    /// Returns the moment at which the session first saw a state that contains the change, after it had set the watch.
     private func firstSight(
         of change: Zxid, by watch: RecordedWatch<Model.WatchKey>, in record: HistoryJudge<Model>.Record
     ) -> UInt64? {
-        // Answers of one session never go back, which was checked before; several sessions follow one another.
+        // An earlier check has shown that a session's answers never go back in time. The sessions of a record do not
+        // overlap.
         let operations = record.operations
         var low = 0
         var high = operations.count
@@ -83,7 +85,7 @@ struct WatchJudge<Model: ReferenceModel> {
             let middle = (low + high) / 2
             if operations[middle].askedAt < watch.setMoment { low = middle + 1 } else { high = middle }
         }
-        // A request that was on its way when the watch was set is answered after it.
+        // A request that was in flight when the watch was set is answered afterwards, so it counts too.
         var index = low
         while index > 0, let answer = operations[index - 1].answer, answer.moment > watch.setMoment { index -= 1 }
         while index < operations.count, operations[index].session == watch.session {

@@ -13,7 +13,7 @@ package struct Link: Hashable, Sendable {
         rawValue = UInt64(generation) << 24 | UInt64(line) << 1 | UInt64(side)
     }
 
-    /// Position among the ends of all lines.
+    /// The index of this end in the array of the ends of all lines.
     var end: Int { Int(rawValue & 0xFF_FFFF) }
     var generation: UInt32 { UInt32(truncatingIfNeeded: rawValue >> 24) }
 }
@@ -22,24 +22,24 @@ extension Link: CustomStringConvertible {
     package var description: String { "\(end >> 1).\(generation)\(end & 1 == 0 ? "→" : "←")" }
 }
 
-/// What a server listens on.
+/// The ports on which a server listens.
 package enum Port: UInt8, Sendable, CaseIterable {
     case client, election, quorum, observers
 }
 
-/// A connection: two ends, of which one dialled.
+/// A connection. It has two ends, one of which dialled.
 struct Line: Sendable {
     var generation: UInt32 = 0
     var port = Port.client
-    /// When whoever dialled gives up.
+    /// The time at which the dialler gives up.
     var dialDeadline: Int64 = 0
 }
 
-/// What one side of a connection has and what is on its way to it.
+/// The state of one end of a connection, with the data in flight to it.
 struct LineEnd: Sendable {
     enum State: UInt8, Sendable { case unused, dialling, open, closed }
 
-    /// Bytes that arrive together, or, without any, the end of the connection.
+    /// Bytes that arrive together. A chunk without bytes marks the end of the connection.
     struct Chunk: Sendable {
         var arrival: Int64
         var bytes: [UInt8]
@@ -48,23 +48,23 @@ struct LineEnd: Sendable {
 
     var state = State.unused
     var process: Int32 = 0
-    /// On the way to this end, in order.
+    /// The chunks in flight to this end, in order.
     var incoming = RingBuffer<Chunk>()
     var incomingBytes = 0
-    /// Nothing that is sent later arrives before this.
+    /// The arrival time of the latest chunk. Data that is sent later cannot arrive earlier.
     var lastArrival: Int64 = 0
     /// Whether a delivery is in the queue of events.
     var isPlanned = false
-    /// Whether a cut keeps back what should have arrived.
+    /// Whether a cut is holding back data that is due.
     var isBlocked = false
-    /// Whether its process does not read.
+    /// Whether the process at this end has paused reading.
     var isPaused = false
-    /// Nothing arrives before this.
+    /// Nothing arrives before this time.
     var stalledUntil: Int64 = 0
     /// Whether the other side filled the socket and waits for room.
     var senderWaits = false
 
-    /// Forgets what is on its way.
+    /// Discards the data in flight.
     mutating func discard() {
         incoming.removeAll()
         incomingBytes = 0

@@ -3,23 +3,23 @@ import ConclaveCore
 /// How a network behaves while nothing is wrong with it.
 package struct NetworkProfile: Sendable, Equatable {
     package var minimumDelayMicroseconds: Int64 = 30
-    /// Added evenly.
+    /// The upper bound of a uniformly distributed extra delay.
     package var jitterMicroseconds: Int64 = 400
-    /// How many messages of a thousand take much longer, and how long at most.
+    /// How many messages in a thousand suffer a latency spike, and the maximum length of a spike.
     package var spikesPerMille: Int64 = 4
     package var spikeMilliseconds: Int64 = 60
     /// How many messages of a thousand arrive in two pieces.
     package var splitsPerMille: Int64 = 80
-    /// After this a dialled machine that does not answer counts as unreachable.
+    /// A dialled machine that has not answered within this time counts as unreachable.
     package var connectTimeoutMilliseconds: Int64 = 2_000
-    /// A dialled machine that does not answer is asked again after this.
+    /// The interval at which a connection request is repeated while the dialled machine does not answer.
     package var connectRetryMilliseconds: Int64 = 500
-    /// Bytes on their way above which a sender is told to wait; it is told again at half.
+    /// A sender must wait once more than this many bytes are in flight. It is notified when they have fallen to half.
     package var windowBytes = 256 * 1024
 
     package init() {}
 
-    /// From a network of one rack to one across a continent.
+    /// Draws a profile between that of a single rack and that of a network across a continent.
     package static func drawn(using random: inout SeededRandom) -> NetworkProfile {
         var profile = NetworkProfile()
         profile.minimumDelayMicroseconds = random.magnitude(20...20_000)
@@ -32,14 +32,14 @@ package struct NetworkProfile: Sendable, Equatable {
     }
 }
 
-/// Who can reach whom, and how slowly, besides the profile: what faults change.
+/// The cuts and extra delays between machines. Faults change them, and they apply on top of the network profile.
 struct Reachability: Sendable {
     /// The number of machines. Process n runs on machine n modulo this number.
     let count: Int
-    /// How many faults cut the way from one process to another.
+    /// For each one-way path, the number of active faults that cut it.
     private var cuts: [UInt16]
     private var delays: [Int64]
-    /// Added to every delay.
+    /// A delay, in nanoseconds, that is added on every path.
     var storm: Int64 = 0
 
     init(count: Int) {

@@ -1,33 +1,36 @@
 import ConclaveCore
 
-/// What is known about all servers, from what they report: the ground on which the invariants are judged.
+/// The state of all servers, built from their observations. The invariants are checked against this view.
 package struct ClusterView: Sendable {
     package struct ServerView: Sendable {
-        /// Everything in the history, durable or not.
+        /// The end of the server's history, including transactions that are not yet durable.
         package internal(set) var tip = HistoryTree.root
         package internal(set) var durable = HistoryTree.root
-        /// The state shown to clients; `nil` while none is shown.
+        /// The state that the server shows to clients, or `nil` while it does not serve.
         package internal(set) var applied: HistoryTree.Place?
         package internal(set) var acceptedEpoch: Int64 = 0
         package internal(set) var currentEpoch: Int64 = 0
-        /// The epoch that it leads, as leader of a quorum.
+        /// The epoch in which the server is the established leader of a quorum.
         package internal(set) var leads: Int64?
         package internal(set) var isUp = false
-        /// Its disk was damaged on purpose: it must notice that, or have forgotten nothing.
+        /// Whether the server's disk was damaged on purpose. The server must then notice the damage or have lost
+        /// nothing.
         package internal(set) var isDamaged = false
-        /// What was durable when it lost its data, until it has healed. Others may still count on that.
+        /// What was durable on the server when it lost its data. Other servers may still rely on it, so it is kept here
+        /// until the server has healed.
         package internal(set) var owed: HistoryTree.Place?
-        /// How many voters the configuration has that it has adopted last.
+        /// The number of voters in the configuration that the server adopted last.
         var knownVoters = 0
     }
 
     package internal(set) var servers: [ServerView]
-    /// Bit n for server n: whose acknowledgement counts. The rule is the majority.
+    /// Bit n is set if the acknowledgements of server n count. A quorum is a majority of these servers.
     package internal(set) var voters: UInt64
     package internal(set) var tree = HistoryTree()
     /// The committed history, in order: the place at n has depth n + 1.
     package private(set) var committed: [HistoryTree.Place] = []
-    /// Until when, in true time, which client believes in a session. Asked for single sessions only.
+    /// For each session, the client that believes it to be alive, and the true time at which that belief ends. The
+    /// order of this dictionary is never used.
     package internal(set) var holds: [SessionID: (until: Int64, client: Int)] = [:]
     package private(set) var lastLeader: Int?
     package private(set) var elections = 0
@@ -41,13 +44,13 @@ package struct ClusterView: Sendable {
         let observation: Observation
         let server: Int
         let time: Int64
-        /// As it was before.
+        /// The view of the server before the observation.
         let before: ServerView
-        /// Where the zxid that was named stands; `nil` if nobody ever logged it.
+        /// The place of the observation's zxid, or `nil` if no server ever logged it.
         var place: HistoryTree.Place?
-        /// Depths, from 0, of what was committed by this.
+        /// The indices in the committed history of the transactions that this observation committed.
         var newlyCommitted = 0..<0
-        /// What another server's state had there, if its digest is not the same.
+        /// The digest that another server reported at the same place, if it differs.
         var otherDigest: UInt64?
     }
 
@@ -63,7 +66,7 @@ package struct ClusterView: Sendable {
 
     /// The server that leads the newest epoch and is up.
     package var leader: Int? {
-        // Nobody elects a server that stands alone.
+        // A standalone server is not elected.
         if servers.count == 1 { return servers[0].applied == nil ? nil : 0 }
         guard let lastLeader, servers[lastLeader].leads != nil else { return nil }
         return lastLeader
@@ -97,7 +100,7 @@ package struct ClusterView: Sendable {
             servers[server].tip = place
             servers[server].durable = place
             servers[server].isUp = true
-            // Without another server, and without epochs, what a crash has taken never was.
+            // A standalone server has no peers and no epochs, so the zxids that it lost in a crash may be used again.
             if servers.count == 1 { tree.forget(after: zxid) }
         case .logged(let entry):
             let place = tree.add(entry, behind: servers[server].tip)
@@ -114,7 +117,8 @@ package struct ClusterView: Sendable {
         case .installed(let zxid):
             step.place = tree.place(of: zxid)
             servers[server].tip = step.place ?? HistoryTree.root
-            // Until the snapshot is durable, the disk holds what it held, of which the common part counts.
+            // Until the snapshot is durable, the disk holds the old history. Only the prefix that both share counts as
+            // durable.
             while !tree.contains(servers[server].durable, in: servers[server].tip) {
                 servers[server].durable = tree.parent(of: servers[server].durable)
             }
@@ -138,7 +142,7 @@ package struct ClusterView: Sendable {
             step.place = place
             tree.begin(epoch: epoch, at: place)
             servers[server].leads = epoch
-            // One that stood still may begin after its successor has.
+            // A leader that was paused may become active after its successor has.
             if servers.allSatisfy({ $0.leads ?? 0 <= epoch }) { lastLeader = server }
             elections += 1
             commit(through: place, &step)
@@ -146,7 +150,7 @@ package struct ClusterView: Sendable {
             let place = tree.place(of: zxid, below: servers[server].tip)
             step.place = place
             servers[server].applied = place
-            // Nobody else may have shown yet what a leader has committed.
+            // A leader may have committed this state without any other server having reported it yet.
             if tree.contains(committedTip, in: place), isDurableOnQuorum(place) { commit(through: place, &step) }
             if let digest { step.otherDigest = tree.compare(digest, at: place) }
         case .applied(let zxid, let digest):
@@ -165,7 +169,7 @@ package struct ClusterView: Sendable {
         return step
     }
 
-    /// A client that is no more believes in nothing.
+    /// Forgets the sessions that a killed client believed to be alive.
     mutating func buried(client: Int) { holds = holds.filter { $0.value.client != client } }
 
     mutating func crashed(_ server: Int) {
@@ -174,7 +178,7 @@ package struct ClusterView: Sendable {
         servers[server].isUp = false
     }
 
-    /// Makes everything up to `place` committed, unless something else already is.
+    /// Marks everything up to `place` as committed, unless that conflicts with the committed history.
     private mutating func commit(through place: HistoryTree.Place, _ step: inout Step) {
         guard tree.contains(committedTip, in: place) else { return }
         let first = committed.count

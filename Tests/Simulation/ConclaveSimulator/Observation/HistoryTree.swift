@@ -15,7 +15,7 @@ package struct HistoryTree: Sendable {
     struct Node: Sendable {
         var entry: LogEntry
         var parent: Place
-        /// How many transactions lead here.
+        /// The number of transactions from the root to this node.
         var depth: Int32
         var digest: UInt64?
     }
@@ -26,7 +26,7 @@ package struct HistoryTree: Sendable {
         Node(entry: LogEntry(zxid: .zero, kind: .other, fingerprint: 0), parent: 0, depth: 0, digest: nil)
     ]
     private var places: [Int64: Place] = [0: 0]
-    /// Where each epoch began: its first zxid, with counter 0, names no transaction.
+    /// The place at which each epoch began. The first zxid of an epoch, with counter 0, belongs to no transaction.
     private var bases: [Int64: Place] = [:]
 
     subscript(place: Place) -> LogEntry { nodes[Int(place)].entry }
@@ -34,13 +34,13 @@ package struct HistoryTree: Sendable {
     func parent(of place: Place) -> Place { nodes[Int(place)].parent }
     func depth(of place: Place) -> Int32 { nodes[Int(place)].depth }
 
-    /// Where a zxid stands; the beginning of an epoch stands for what came before it.
+    /// Returns the place of a zxid. The first zxid of an epoch maps to the last transaction before that epoch.
     func place(of zxid: Zxid) -> Place? {
         if let place = places[zxid.rawValue] { return place }
         return zxid.counter == 0 ? bases[Int64(zxid.epoch)] : nil
     }
 
-    /// The last transaction up to a zxid on the way to `tip`.
+    /// Returns the last transaction in the history `tip` whose zxid is at most `zxid`.
     func place(of zxid: Zxid, below tip: Place) -> Place {
         var place = tip
         while place != Self.root, nodes[Int(place)].entry.zxid > zxid { place = nodes[Int(place)].parent }
@@ -55,7 +55,7 @@ package struct HistoryTree: Sendable {
         return at == place
     }
 
-    /// The place of a transaction; a new one behind `tip` if its zxid was never seen.
+    /// Returns the place of a transaction, and adds it after `tip` if its zxid is new.
     mutating func add(_ entry: LogEntry, behind tip: Place) -> Place {
         let next = Place(nodes.count)
         if let known = places.updateValue(next, forKey: entry.zxid.rawValue) {
@@ -66,15 +66,15 @@ package struct HistoryTree: Sendable {
         return next
     }
 
-    /// Nobody has anything behind a transaction any more: its numbers may stand for others.
+    /// Forgets the zxids after `zxid`. No server has those transactions any more, so their zxids may be used again.
     mutating func forget(after zxid: Zxid) { places = places.filter { $0.key <= zxid.rawValue } }
 
     mutating func begin(epoch: Int64, at place: Place) {
         if bases[epoch] == nil { bases[epoch] = place }
     }
 
-    /// Notes the digest of the state after a transaction.
-    /// - Returns: what another server had there, if that is something else.
+    /// Records the digest of the state after a transaction.
+    /// - Returns: the digest that another server reported at that place, if it differs.
     mutating func compare(_ digest: UInt64, at place: Place) -> UInt64? {
         guard let known = nodes[Int(place)].digest else {
             nodes[Int(place)].digest = digest

@@ -1,11 +1,12 @@
 import ConclaveCore
 
-/// A promise that must hold after every step.
+/// A property that must hold after every step.
 protocol Invariant: Sendable {
-    /// The promise in a few words.
+    /// The property in a few words.
     static var name: String { get }
 
-    /// - Returns: what is wrong, if something is. The text is only made then: this runs for every observation.
+    /// - Returns: a description of the violation, or `nil`. This runs for every observation, so it must build the text
+    ///   only if there is a violation.
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> String?
 }
 
@@ -25,7 +26,7 @@ struct Invariants: Sendable {
     private var answersAreCommitted = AnswersAreCommitted()
     private var requestsOnce = RequestsOnce()
 
-    /// The first promise that a step breaks.
+    /// Returns the first invariant that a step violates.
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> Violation? {
         switch step.observation {
         case .logged: first(step, view, &uniqueProposals)

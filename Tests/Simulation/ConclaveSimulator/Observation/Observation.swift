@@ -1,43 +1,43 @@
 import ConclaveCore
 
-/// What a process tells the judge about itself: facts, at the moment at which they become true.
+/// A fact that a process reports to the judge about itself, at the moment at which the fact becomes true.
 ///
-/// The judge believes them, and compares them with each other and with what clients saw. A server reports what it does,
-/// not what it means to do; what it says to others follows from that.
+/// The judge trusts observations, and compares them with each other and with what clients saw. A server reports what it
+/// does, not what it intends to do. Its messages to other processes follow from those facts.
 package enum Observation: Sendable, Equatable {
     // Servers: history.
 
-    /// A start has read everything from disk; `through` is the newest transaction, or the zxid of the newest snapshot.
+    /// The server has recovered from its disk. `through` is the newest transaction, or the zxid of the newest snapshot.
     case recovered(through: Zxid)
-    /// Took a transaction into its history, behind what was there; not yet durable.
+    /// The server has appended a transaction to its history. The transaction is not yet durable.
     case logged(LogEntry)
-    /// Everything in the history up to this survives a crash; said when the receipt is there.
+    /// The history up to this zxid survives a crash. The server reports this once storage has confirmed it.
     case durable(through: Zxid)
-    /// Cut its history.
+    /// The server has truncated its history.
     case truncated(to: Zxid)
-    /// Replaced its history by a snapshot that stands for everything up to this.
+    /// The server has replaced its history with a snapshot that covers everything up to this zxid.
     case installed(through: Zxid)
 
-    /// A start has found its data damaged or gone.
+    /// The server found its data damaged or missing when it started.
     case forgot
-    /// Takes itself for whole again.
+    /// The server considers its data complete again.
     case healed(byLeader: Bool)
 
     // Servers: roles.
 
-    /// Has brought a configuration into force. Bit n: server n votes.
+    /// The server has brought a configuration into force. Bit n of `voters` is set if server n votes.
     case adopted(version: Int64, voters: UInt64)
-    /// Promised never to follow an older leader; durable.
+    /// The server has durably promised never to follow the leader of an older epoch.
     case acceptedEpoch(Int64)
-    /// Adopted the history of this epoch's leader; durable.
+    /// The server has durably adopted the history of this epoch's leader.
     case currentEpoch(Int64)
-    /// Told its leader that everything up to this is durable here.
+    /// The server has told its leader that everything up to this zxid is durable on its disk.
     case acknowledged(through: Zxid)
-    /// A quorum has taken over this leader's history: it may propose and commit.
+    /// A quorum has adopted this leader's history, so the leader may propose and commit.
     case activated(epoch: Int64)
-    /// Shows its state to clients from now on; `through` is the last transaction in that state.
+    /// The server shows its state to clients from now on. `through` is the last transaction in that state.
     case serving(through: Zxid, digest: UInt64?)
-    /// Applied the next transaction while serving.
+    /// The server has applied the next transaction while serving.
     case applied(Zxid, digest: UInt64?)
     case stoppedServing
 
@@ -45,20 +45,20 @@ package enum Observation: Sendable, Equatable {
 
     /// A write was answered, with success or with an error that took up a zxid.
     case answered(SessionID, cxid: Int32, Zxid)
-    /// Believes that its session lives until then, by its own clock.
+    /// The client believes that its session is alive until this instant of its own clock.
     case held(SessionID, until: Instant)
-    /// Gave up its session; said before anybody else can hear of it.
+    /// The client has given up its session. It reports this before any other process can learn of it.
     case released(SessionID)
 }
 
 /// A transaction as far as the judge needs to know it.
 package struct LogEntry: Sendable, Equatable {
     package enum Kind: UInt8, Sendable {
-        /// A client asked for it and is told what became of it.
+        /// A client requested the transaction and is told its outcome.
         case request
-        /// The end of the session, whoever asked for it.
+        /// The end of a session, whether the client closed it or it expired.
         case closeSession
-        /// Neither: a new session, a clean-up by the server, the first entry of a leader.
+        /// Any other transaction: a new session, a clean-up by the server, or the first entry of a leader.
         case other
     }
 
@@ -66,9 +66,9 @@ package struct LogEntry: Sendable, Equatable {
     package var kind: Kind
     package var session: SessionID
     package var cxid: Int32
-    /// Of the content: equal for equal transactions.
+    /// A hash of the content, which is equal for equal transactions.
     package var fingerprint: UInt64
-    /// The node that the service took away by itself, which no client asked for: an empty container.
+    /// The path of an empty container that the service removed on its own, without a client's request.
     package var removed: String?
 
     package init(

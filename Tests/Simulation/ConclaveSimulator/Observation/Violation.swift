@@ -1,9 +1,9 @@
-/// A promise that was broken, with what a person needs to look for the cause.
+/// A violated invariant, with the details that are needed to look for the cause.
 package struct Violation: Sendable, Equatable, Error {
     /// The name of the invariant or check.
     package let rule: String
     package let detail: String
-    /// Which server or client; `nil` where it is the whole cluster.
+    /// The index of the server or client, or `nil` if the violation concerns the whole cluster.
     package let process: Int?
     /// True time in nanoseconds.
     package let time: Int64

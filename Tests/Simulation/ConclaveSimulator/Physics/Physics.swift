@@ -1,21 +1,21 @@
 import ConclaveCore
 
-/// What a run with physics has that others lack: distance, bandwidth, proxies, and work that takes processor time.
+/// The physical limits that only some runs model: distance, bandwidth, proxies, and work that takes processor time.
 ///
-/// Data are 32 times smaller than in life, and links and processors as many times slower for them: a value of 32 KiB stands for the
-/// largest write, and takes 1.6 s at 5 Mbit/s.
+/// Data are 32 times smaller than in reality, and links and processors handle them 32 times more slowly. A value of 32
+/// KiB thus stands for the largest write, and takes 1.6 s at 5 Mbit/s.
 package struct Physics: Sendable, Equatable {
     package static let scale = 32
 
-    /// Between two sites.
+    /// The round-trip time between two sites.
     package var roundTripMilliseconds: Int64 = 0
-    /// Of each server. A client is at the site of the server with the same place among the servers.
+    /// The site of each server. Client n is at the site of server n.
     package var sites: [Int] = []
-    /// Of each connection between the servers of two sites, in real bits; `nil` for no limit.
+    /// The bandwidth of each connection between servers at different sites, in unscaled bits, or `nil` for no limit.
     package var bitsPerSecond: Int64?
-    /// A proxy accepts each connection at once, and closes it if its server does not.
+    /// Whether a proxy accepts each connection at once, and closes it if the server behind it does not accept.
     package var hasProxies = false
-    /// A container's CPU limit, for all servers: they wait for a processor for the rest of the time.
+    /// The CPU limit of every server's container. A server waits for a processor for the rest of the time.
     package var processorPercent: Int64 = 100
     /// `nil` if the disks are fast.
     package var slowSyncs: SlowSyncs?
@@ -35,7 +35,7 @@ package struct Physics: Sendable, Equatable {
 
     func isApart(_ one: Int, _ other: Int) -> Bool { sites[one % sites.count] != sites[other % sites.count] }
 
-    /// How long so many bytes take on a link with a limit.
+    /// Returns the time that this many bytes take on a link with limited bandwidth.
     package func nanoseconds(forBytes count: Int) -> Int64 {
         bitsPerSecond.map { Int64(count * Self.scale) * 8_000_000_000 / $0 } ?? 0
     }

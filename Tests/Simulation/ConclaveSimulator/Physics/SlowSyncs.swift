@@ -20,7 +20,8 @@ package struct SlowSyncs: Sendable, Equatable {
     fileprivate static func drawn(using random: inout SeededRandom) -> SlowSyncs {
         let most = random.chance(perMille: 700) ? random.between(300...3_000) : random.magnitude(1...3_000)
         let least = max(1, most / [1, 2, 6, 3_000][random.index(below: 4)])
-        // If times that scatter widely began suddenly, the leader's first slow sync could not be told from a stall.
+        // If widely varying sync times began suddenly, the leader could not distinguish its first slow sync from a
+        // stall.
         let isSudden = most <= 7 * least && random.chance(perMille: 800)
         let onset = Zxid(rawValue: isSudden ? 1 << 32 + random.between(5...30) : 0)
         return SlowSyncs(milliseconds: least...most, onset: onset)

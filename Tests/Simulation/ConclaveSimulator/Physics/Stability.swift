@@ -1,10 +1,11 @@
 import ConclaveCore
 
-/// The judge of runs with physics: a leader stays unless a fault has struck it, and one that hangs is replaced in time.
+/// The judge of runs with physics. A leader must stay in office unless a fault hits it, and a leader that hangs must be
+/// replaced in time.
 package struct Stability: Sendable {
-    /// The leader that a fault has struck, until another one leads.
+    /// The leader that a fault has hit, and the deadline for replacing it. It is cleared when another server leads.
     private var struck: (server: Int, deadline: Int64)?
-    /// Until when some server hangs or starves, so that its clients may leave it.
+    /// The time until which some server hangs or is starved of processor time, so that its clients may leave it.
     package private(set) var troubledUntil: Int64 = 0
     package private(set) var failovers = 0
 
@@ -16,7 +17,7 @@ package struct Stability: Sendable {
         if leads { struck = (server, deadline) }
     }
 
-    /// - Parameter view: as it was before.
+    /// - Parameter view: the view of the cluster before this observation.
     mutating func observe(_ observation: Observation, by server: Int, _ view: ClusterView, at time: Int64) -> Violation?
     {
         switch observation {
@@ -35,9 +36,9 @@ package struct Stability: Sendable {
     }
 }
 
-/// Faults of a run with physics: one at a time, and only while all servers serve, so that a quorum is always well.
+/// In a run with physics, faults come one at a time and only while all servers serve, so a quorum is always healthy.
 extension Simulation {
-    /// - Returns: whom the fault strikes; `nil` if it is left out.
+    /// - Returns: the server that the fault hits, or `nil` if the caller has no fault to inject.
     mutating func aim(_ fault: PlannedFault, _ physics: Physics) -> Int? {
         guard let leader = world.view.leader, world.time > world.stability.troubledUntil,
             world.view.servers.allSatisfy({ $0.applied != nil })
@@ -46,8 +47,8 @@ extension Simulation {
         if case .server(let number) = fault.target {
             target = (leader + 1 + number % (options.servers - 1)) % options.servers
         }
-        // The new leader first brings a follower up to date: with up to two of the largest writes, on a slow link. And a server
-        // with a CPU limit may be in the middle of a turn.
+        // The new leader first brings a follower up to date, which can take two of the largest writes on a slow link. A
+        // server with a CPU limit may also be in the middle of a turn.
         let work =
             physics.nanoseconds(forBytes: 2 * (1 << 20) / Physics.scale) + (100 - physics.processorPercent) * 5_000_000
         let syncs = physics.slowSyncs?.failoverMilliseconds ?? 0

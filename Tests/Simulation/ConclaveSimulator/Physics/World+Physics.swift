@@ -1,11 +1,11 @@
 import ConclaveCore
 
-/// What ``Physics`` does to connections and processes.
+/// The effects of ``Physics`` on connections and processes.
 extension World {
-    /// What arrives in one piece on a link with a limit.
+    /// The number of bytes that arrive in one piece on a link with limited bandwidth.
     private static let segmentBytes = 1_024
 
-    /// The process is busy: it is told nothing meanwhile.
+    /// Keeps the current process busy for this much processor time. It receives no events meanwhile.
     package mutating func work(nanoseconds: Int64) {
         guard let physics = options.physics, nanoseconds > 0 else { return }
         let elapsed = nanoseconds * 100 / physics.processorPercent
@@ -16,7 +16,7 @@ extension World {
     /// For how long the process has waited for a processor so far.
     package var processorWaitMilliseconds: Int64 { processes[current].waitedNanoseconds / 1_000_000 }
 
-    /// The process is about to be woken. One that starves waits nearly all the time.
+    /// Called before a process is woken. If the process is being starved, this makes it wait nearly all the time.
     mutating func starve(_ process: Int) {
         guard time < processes[process].starvedUntil, time > processes[process].pausedUntil + 2_000_000 else { return }
         let wait = 150_000_000 + networkRandom.below(100_000_000)
@@ -24,14 +24,14 @@ extension World {
         processes[process].pausedUntil = time + wait
     }
 
-    /// What the distance adds to the way from one process to another.
+    /// Returns the delay that the distance between two processes adds to a message.
     func distance(_ from: Int, _ to: Int) -> Int64 {
         guard let physics = options.physics, physics.isApart(from, to) else { return 0 }
         return physics.roundTripMilliseconds * 500_000
     }
 
-    /// Sends bytes in segments, each when the link is free, if it has a limit.
-    /// - Returns: whether it has.
+    /// If the link has limited bandwidth, sends the bytes in segments, each as soon as the link is free.
+    /// - Returns: whether the link is limited, and the bytes were therefore sent.
     mutating func sendSlowly(_ bytes: [UInt8], to end: Int, arrival: Int64) -> Bool {
         let (from, to) = (Int(ends[end ^ 1].process), Int(ends[end].process))
         guard let physics = options.physics, physics.bitsPerSecond != nil, max(from, to) < options.servers,
@@ -39,7 +39,7 @@ extension World {
         else { return false }
         for start in stride(from: 0, to: bytes.count, by: Self.segmentBytes) {
             let segment = Array(bytes[start..<min(start + Self.segmentBytes, bytes.count)])
-            // Heartbeats and small writes are as long as in life.
+            // Heartbeats and small writes have their real size, so their cost is not scaled.
             let cost =
                 physics.nanoseconds(forBytes: segment.count)
                 / Int64(bytes.count < Self.segmentBytes ? Physics.scale : 1)
@@ -48,7 +48,8 @@ extension World {
         return true
     }
 
-    /// A proxy accepts a connection, and makes one of its own to the server: that takes a round trip and a half.
+    /// Lets a proxy accept a connection and open its own connection to the server, which takes one and a half round
+    /// trips.
     /// - Returns: whether there is a proxy.
     mutating func acceptByProxy(_ link: Link) -> Bool {
         guard options.physics?.hasProxies == true else { return false }

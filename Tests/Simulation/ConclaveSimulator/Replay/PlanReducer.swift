@@ -1,16 +1,16 @@
-/// Takes faults out of a plan for as long as what is left still breaks the same promise.
+/// Removes faults from a plan for as long as the rest still violates the same invariant.
 ///
-/// Halves first, then single ones, then shorter durations. The runs differ in more than the missing fault, since chance
-/// falls otherwise after it; that is why the reduction goes on until nothing more can be taken out.
+/// It removes halves of the plan first, then smaller parts, and finally single faults. Removing a fault also changes
+/// the random numbers that are drawn after it, so the reduction repeats until no further fault can be removed.
 ///
 /// Source: Zeller and Hildebrandt, Simplifying and isolating failure-inducing input (2002), in its simplest form.
 package struct PlanReducer {
-    /// How many runs it may take.
+    /// The maximum number of runs that one reduction may take.
     package let runLimit: Int
 
     package init(runLimit: Int = 300) { self.runLimit = runLimit }
 
-    /// - Parameter breaks: runs a plan and says whether the same promise is broken.
+    /// - Parameter breaks: runs a plan and returns whether it violates the same invariant.
     package func reduce(_ plan: FaultPlan, breaks: (FaultPlan) -> Bool) -> FaultPlan {
         var best = plan
         var runs = 0

@@ -1,8 +1,8 @@
-/// What a person needs to see a failure again.
+/// Formats the command that reproduces a failed run.
 package struct ReplayCommand: Sendable {
     /// The test that runs a single seed, as `swift test --filter` knows it.
     package let filter: String
-    /// Of the sources; empty if unknown.
+    /// The commit of the sources, or an empty string if it is unknown.
     package let commit: String
 
     /// The names of the environment variables that choose a run.

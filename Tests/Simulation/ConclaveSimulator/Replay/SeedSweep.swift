@@ -25,12 +25,12 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
         return options.damagesDisks ? plan.withDamage(seed: seed, safetyMilliseconds: options.safetyMilliseconds) : plan
     }
 
-    /// One run.
+    /// Runs the simulation for one seed.
     ///
     /// - Parameters:
-    ///   - plan: another one than the seed's, for example a reduced one.
-    ///   - keepsTrace: for a person to read; slow.
-    ///   - traceLimit: how many lines of it are kept, the newest.
+    ///   - plan: a plan to use in place of the seed's own, for example a reduced one.
+    ///   - keepsTrace: whether to record a readable trace, which is slow.
+    ///   - traceLimit: how many of the newest lines of the trace are kept.
     package func run(
         seed: UInt64, plan: FaultPlan? = nil, keepsTrace: Bool = false, traceLimit: Int = 20_000
     ) -> RunReport {
@@ -40,7 +40,7 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
         return simulation.run()
     }
 
-    /// All seeds of a range, or those up to the first failure.
+    /// Runs all the seeds, or stops at the first failure if `stopsAtFailure` is set.
     package func run(_ seeds: some Sequence<UInt64>, stopsAtFailure: Bool = false) -> SweepReport {
         var report = SweepReport()
         for seed in seeds {
@@ -51,7 +51,7 @@ package struct SeedSweep<Server: SimulatedServer, Client: SimulatedClient>: Send
         return report
     }
 
-    /// The smallest plan found that still breaks the same promise.
+    /// Returns the smallest plan found that still violates the same invariant.
     package func reduce(_ report: RunReport, runLimit: Int = 300) -> FaultPlan {
         guard let rule = report.violation?.rule else { return report.plan }
         return PlanReducer(runLimit: runLimit).reduce(report.plan) { plan in

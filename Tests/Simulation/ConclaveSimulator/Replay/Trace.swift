@@ -1,13 +1,13 @@
 import ConclaveCore
 
-/// What happened, line by line, for a person who replays a seed. Runs that are only counted have none.
+/// A line-by-line log of a run, for a person who replays a seed. Runs that only contribute to statistics keep none.
 package struct Trace: Sendable {
     package private(set) var lines: [String] = []
     /// Lines that were dropped from the front.
     package private(set) var dropped = 0
     private let limit: Int
 
-    /// - Parameter limit: how many lines are kept, the newest.
+    /// - Parameter limit: how many of the newest lines are kept.
     package init(limit: Int = 20_000) { self.limit = limit }
 
     mutating func add(_ text: String, process: Int, time: Int64, servers: Int) {
@@ -22,7 +22,7 @@ package struct Trace: Sendable {
     }
 }
 
-/// A number that two runs only share if the same happened in both.
+/// A hash of a run's events. Two runs share it only if the same things happened in both.
 package struct TraceDigest: Sendable, Equatable {
     package private(set) var value: UInt64 = 0x9E37_79B9_7F4A_7C15
 
@@ -33,7 +33,7 @@ package struct TraceDigest: Sendable, Equatable {
     }
 
     mutating func mix(_ bytes: [UInt8]) {
-        // Eight bytes at a time; what is left over one by one.
+        // Mix in eight bytes at a time, and then the remaining bytes.
         var offset = 0
         while offset + 8 <= bytes.count {
             // Safe: the loop's condition keeps the eight bytes inside the array.

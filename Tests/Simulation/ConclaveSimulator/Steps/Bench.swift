@@ -1,30 +1,30 @@
 import ConclaveCore
 
-/// One server without a cluster around it. The caller decides what happens to it next, and carries its bytes.
+/// A harness for one server without a cluster. The caller chooses the server's next input, and delivers its bytes.
 ///
-/// There is no chance in it: equal benches and equal inputs give equal outputs.
+/// The harness is deterministic: equal benches and equal inputs give equal outputs.
 package struct Bench<Server: SimulatedServer> {
     /// Connections are *lines*, numbered from 0 at each start.
     package enum Input: Hashable, Sendable {
         case start
-        /// Loses power, and with it everything that was not synced.
+        /// The server loses power, and with it everything that was not synced.
         case crash
-        /// On the line ``Bench/lineCount``.
+        /// The server accepts a connection, whose line number is the present ``Bench/lineCount``.
         case accepted(Port)
         case dialled(line: Int, succeeded: Bool)
         case received([UInt8], line: Int)
         case closed(line: Int)
-        /// A client connects, sends this, and goes.
+        /// A client connects, sends these bytes and disconnects.
         case visited([UInt8])
-        /// The disk carries out one order.
+        /// The disk carries out one queued operation.
         case store
         case pass(milliseconds: Int64)
     }
 
     package struct Output: Sendable {
-        /// Their connections are lines.
+        /// The server's steps, in which connections are identified by their lines.
         package var steps: [ServerStep] = []
-        /// No bytes stand for the end of the connection.
+        /// The bytes sent on each line. An empty array marks the end of the connection.
         package var sent: [(line: Int, bytes: [UInt8])] = []
         package var dialled: [(line: Int, server: Int, port: Port)] = []
         package var stopReason: StopReason?
@@ -39,16 +39,16 @@ package struct Bench<Server: SimulatedServer> {
 
     private let process: Int
     private var server: Server?
-    /// While the server is down.
+    /// The server's disk, while the server is down.
     private var disk = SimulatedDisk()
     package private(set) var starts = 0
     package private(set) var lineCount = 0
     package private(set) var storageOrders = 0
     package private(set) var uptimeMilliseconds: Int64 = 0
-    /// Until the server wants to be woken; `nil` while it is down.
+    /// The time until the server's next deadline, or `nil` while it is down.
     package private(set) var restMilliseconds: Int64?
 
-    /// A server that is down and has an empty disk.
+    /// Creates a bench whose server is down and has an empty disk.
     package init(process: Int) { self.process = process }
 
     package mutating func take(_ input: Input, _ options: SimulationOptions, _ setup: Server.Setup) -> Output {
@@ -81,7 +81,7 @@ package struct Bench<Server: SimulatedServer> {
         (options.hasJudges, options.network.splitsPerMille) = (false, 0)
         var world = World(options)
         world.current = process
-        // An hour later at each start, because the ids of sessions come from the clock.
+        // Each start is an hour later than the previous one, because session ids are derived from the clock.
         world.time = (Int64(starts) * 3_600_000 + uptimeMilliseconds) * 1_000_000
         world.checkers = [Recorder()]
         world.lines = [Line](repeating: Line(), count: lineCount)

@@ -1,10 +1,10 @@
 /// Judges a run by the steps of its servers alone.
 package protocol StepChecker: Sendable {
-    /// - Parameter server: from 0.
+    /// - Parameter server: the index of the server, from 0.
     mutating func take(_ step: ServerStep, of server: Int) throws(Rejection)
 
-    /// The run is over, and all its faults have been mended for long enough.
-    /// - Returns: what was counted.
+    /// Called when the run is over and the cluster has had enough time to recover from all faults.
+    /// - Returns: the checker's counters.
     func conclude() throws(Rejection) -> [String: Int]
 }
 
@@ -21,7 +21,7 @@ package struct Rejection: Error, Equatable, Sendable {
 }
 
 extension World {
-    /// Tells the checkers of a step, if there are any: the step is only made then.
+    /// Passes a step to the checkers. The step is evaluated only if there are any checkers.
     @inline(__always)
     package mutating func tap(_ step: @autoclosure () -> ServerStep) {
         if !checkers.isEmpty { check(step()) }

@@ -1,25 +1,25 @@
-/// What will happen, by time, and at one time in the order in which it was planned.
+/// The future events, ordered by time. Events with the same time keep the order in which they were scheduled.
 ///
-/// A heap of plain values with four children to a node. Times are nanoseconds of true time.
+/// The queue is a 4-ary heap of plain values. Times are nanoseconds of true time.
 package struct EventQueue: Sendable {
     /// An event without its time: 12 bytes, no references.
     package struct Event: Sendable, Equatable {
         package enum Kind: UInt8, Sendable {
             /// Bytes, or the end of a connection, come to a link's end.
             case delivery
-            /// The wish to connect comes to the machine that is dialled.
+            /// A connection request arrives at the dialled machine.
             case connectArrives
             /// A server learns of a connection.
             case accepted
-            /// Whoever dialled learns that it worked.
+            /// The dialler learns that the connection is established.
             case dialSucceeds
             case dialFails
-            /// What was sent to an end that is gone comes back as a reset.
+            /// A reset arrives in answer to data that was sent to an end that is gone.
             case bounced
-            /// Room again in a socket that was full.
+            /// A socket that was full has room again.
             case drained
             case timer
-            /// The storage thread has done its oldest order.
+            /// The storage thread completes its oldest operation.
             case storage
             case fault
             case faultEnds
@@ -32,9 +32,10 @@ package struct EventQueue: Sendable {
         }
 
         package var kind: Kind
-        /// Of a process, of a link's end or of a fault.
+        /// The index of a process, of a link's end or of a fault, depending on the kind.
         package var index: Int32
-        /// The incarnation or generation it was meant for; what has another by then is left alone.
+        /// The incarnation or generation for which the event was scheduled. The event is ignored if that has changed
+        /// since.
         package var stamp: UInt32
     }
 
@@ -61,7 +62,8 @@ package struct EventQueue: Sendable {
         insert(Planned(time: time, serial: serial, event: Event(kind: kind, index: Int32(index), stamp: stamp)))
     }
 
-    /// Puts off an event; among those of its new time it keeps the place that its first planning gave it.
+    /// Postpones an event. It keeps its serial number, so it precedes events at the new time that were scheduled after
+    /// it.
     package mutating func postpone(_ planned: Planned, to time: Int64) {
         var later = planned
         later.time = time

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// Draws that the simulator needs; integers only, so that every machine draws the same.
+/// The random draws that the simulator needs. They use only integers, so that every machine draws the same values.
 extension SeededRandom {
     /// A number from 0 up to, not including, `limit`; 0 if there is no such number.
     package mutating func below(_ limit: Int64) -> Int64 {
@@ -14,10 +14,11 @@ extension SeededRandom {
         range.lowerBound + below(range.upperBound - range.lowerBound + 1)
     }
 
-    /// True in so many of a thousand draws.
+    /// Returns `true` with a probability of `perMille` in a thousand.
     package mutating func chance(perMille: Int64) -> Bool { below(1000) < perMille }
 
-    /// A number whose order of magnitude is even: as often between 1 and 10 as between 100 and 1,000.
+    /// Returns a number whose order of magnitude is uniformly distributed: it lies as often between 1 and 10 as between
+    /// 100 and 1,000.
     package mutating func magnitude(_ range: ClosedRange<Int64>) -> Int64 {
         let lowBits = Int64(64 - max(1, range.lowerBound).leadingZeroBitCount)
         let highBits = Int64(64 - max(1, range.upperBound).leadingZeroBitCount)
@@ -26,6 +27,6 @@ extension SeededRandom {
         return min(max(drawn, range.lowerBound), range.upperBound)
     }
 
-    /// A generator of its own, so that what one part draws does not change what another draws.
+    /// Returns an independent generator, so that the draws of one component do not change those of another.
     package mutating func branch() -> SeededRandom { SeededRandom(seed: next()) }
 }

@@ -1,20 +1,21 @@
 import ConclaveCore
 
-/// The clocks of one process: one that only goes forward, at a rate of its own, and the time of day, which may jump.
+/// The clocks of one process: a monotonic clock that runs at its own rate, and a wall clock, which may jump.
 package struct SimulatedClock: Sendable, Equatable {
     /// True time at which the rate last changed, and what the clock showed then.
     private var base: Int64 = 0
     private var shown: Int64 = 0
-    /// How much faster than true time it goes.
+    /// How much faster than true time the monotonic clock runs.
     package private(set) var driftPartsPerMillion: Int64 = 0
-    /// What the time of day is off by.
+    /// The error of the wall clock.
     package var wallOffsetMilliseconds: Int64 = 0
 
     /// The time of day at the start of every run.
     package static let epochMilliseconds: Int64 = 1_700_000_000_000
-    /// Beyond this the clock cannot be far from stopping, or the arithmetic from overflowing.
+    /// The maximum drift, in parts per million. With more, the clock could almost stop or the arithmetic could
+    /// overflow.
     package static let driftLimit: Int64 = 500_000
-    /// Longer waits than about three hours never end.
+    /// A wait longer than this, about three hours, is treated as endless.
     private static let horizon: Int64 = 10_000_000_000_000
 
     package init() {}
@@ -41,27 +42,27 @@ package struct SimulatedClock: Sendable, Equatable {
         guard !overflow, wait < Self.horizon else { return .max }
         let rate = 1_000_000 + driftPartsPerMillion
         var elapsed = wait / rate * 1_000_000 + wait % rate * 1_000_000 / rate
-        // The divisions round, by a few steps at most.
+        // Correct the rounding of the divisions, which amounts to a few nanoseconds at most.
         while elapsed + Self.scaled(elapsed, driftPartsPerMillion) < wait { elapsed += 1 }
         while elapsed > 0, elapsed - 1 + Self.scaled(elapsed - 1, driftPartsPerMillion) >= wait { elapsed -= 1 }
         return base + elapsed
     }
 
-    /// Goes at another rate from now on; what it shows does not jump.
+    /// Changes the clock's rate from now on, without a jump in its reading.
     package mutating func drift(partsPerMillion: Int64, at time: Int64) {
         shown = instant(at: time).nanoseconds
         base = time
         driftPartsPerMillion = min(max(partsPerMillion, -Self.driftLimit), Self.driftLimit)
     }
 
-    /// Starts anew, as the clock of a machine does that was switched off.
+    /// Restarts the clock at a new reading, as happens when a machine has been switched off.
     package mutating func restart(at time: Int64, showing: Int64) {
         base = time
         shown = showing
     }
 
     private static func scaled(_ elapsed: Int64, _ drift: Int64) -> Int64 {
-        // In two steps, because the product of a day and a large drift does not fit.
+        // Multiply in two steps, because the product of a day and a large drift would overflow.
         elapsed / 1_000_000 * drift + elapsed % 1_000_000 * drift / 1_000_000
     }
 }

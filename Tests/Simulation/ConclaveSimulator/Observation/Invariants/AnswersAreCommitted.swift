@@ -1,7 +1,7 @@
 /// A write that is answered is committed, under the zxid that the answer names.
 ///
 /// Together with ``LeaderIsComplete`` this says that no acknowledged write is lost. Source: etcd #11456 and Jepsen's
-/// reports show what happens without.
+/// reports show what happens without this guarantee.
 struct AnswersAreCommitted: Invariant {
     static let name = "an answered write is committed"
 

@@ -1,4 +1,5 @@
-/// The epochs on a server's disk only grow, and it has adopted no history of a leader it has not accepted.
+/// The epochs on a server's disk never decrease, and a server adopts a leader's history only after it has accepted that
+/// leader's epoch.
 ///
 /// Source: QuorumProtocol.md, section 2; broken by ZOOKEEPER-1653, 2307, 4269.
 struct GrowingEpochs: Invariant {

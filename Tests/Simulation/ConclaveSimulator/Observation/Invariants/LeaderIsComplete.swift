@@ -10,7 +10,8 @@ struct LeaderIsComplete: Invariant {
         guard case .activated(let epoch) = step.observation, let place = step.place else { return nil }
         guard !view.isCommitted(place) else {
             guard place != view.committedTip else { return nil }
-            // A leader that stood still may read the last acknowledgement when a later epoch has begun. It commits nothing then.
+            // A leader that was paused may read its last acknowledgement after a later epoch has begun. It commits
+            // nothing then.
             let firstMissing = view.tree[view.committed[Int(view.tree.depth(of: place))]].zxid
             guard Int64(firstMissing.epoch) <= epoch else { return nil }
             return

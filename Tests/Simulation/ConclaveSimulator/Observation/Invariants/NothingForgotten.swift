@@ -1,7 +1,8 @@
-/// What was durable is there after a crash, and what was committed is never cut from the last disk of a quorum.
+/// Durable data survives a crash, and no truncation leaves a committed transaction on fewer disks than a quorum.
 ///
-/// A server may cut what the others have without it: one that comes back while its leader commits with the others cuts what it
-/// is sent again at once, and its acknowledgement counts only then. At every moment a quorum's disks have what is committed.
+/// A server may truncate a transaction that a quorum has without it. For example, a server that returns while its
+/// leader commits with the others truncates transactions that it is sent again at once, and its acknowledgement counts
+/// only after that. At every moment, the disks of a quorum hold everything that is committed.
 ///
 /// Source: "CommittedLogMonotonicity" of the ZAB specifications; broken by ZOOKEEPER-1156, 1489, 3642.
 struct NothingForgotten: Invariant {
@@ -32,10 +33,11 @@ struct NothingForgotten: Invariant {
         }
     }
 
-    /// What was committed, durable here before the step, and is on too few disks after it.
+    /// Describes a committed transaction that was durable on this server before the step, and is on too few disks after
+    /// it.
     private func lost(_ before: HistoryTree.Place, _ step: ClusterView.Step, _ view: ClusterView) -> String? {
         var place = before
-        // What stood behind it may never have been committed.
+        // The end of the durable history may never have been committed, so go back to its last committed transaction.
         while !view.isCommitted(place) { place = view.tree.parent(of: place) }
         guard !view.tree.contains(place, in: view.servers[step.server].durable), !view.isDurableOnQuorum(place) else {
             return nil

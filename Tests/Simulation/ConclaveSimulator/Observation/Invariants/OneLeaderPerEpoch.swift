@@ -4,7 +4,7 @@
 struct OneLeaderPerEpoch: Invariant {
     static let name = "one leader per epoch"
 
-    /// Few in any run; searched from the end.
+    /// A run has few leaders, so a linear search from the end is fast enough.
     private var leaders: [(epoch: Int64, server: Int)] = []
 
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> String? {

@@ -1,4 +1,4 @@
-/// What any two servers have shown to clients is the same history, of one perhaps more of it; nothing is left out.
+/// Of the histories that any two servers have shown to clients, one is a prefix of the other, and neither has a gap.
 ///
 /// Source: "PrefixConsistency", "Agreement" and "TotalOrder" of the ZAB specifications; broken by ZOOKEEPER-2845, 4712,
 /// 1551.

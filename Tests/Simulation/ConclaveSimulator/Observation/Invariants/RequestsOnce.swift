@@ -12,7 +12,7 @@ struct RequestsOnce: Invariant {
         var cxid: Int32
     }
 
-    // Asked whether something is in it, never iterated.
+    // This set is never iterated, so its order cannot affect the run.
     private var seen: Set<Request> = []
 
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> String? {

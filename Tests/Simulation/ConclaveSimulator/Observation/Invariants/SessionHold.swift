@@ -1,13 +1,14 @@
 import ConclaveCore
 
-/// No session ends while its client may still believe in it, and no client begins to believe in one that has ended.
+/// No session ends while its client may still believe it to be alive, and no client begins to believe that an ended
+/// session is alive.
 ///
-/// Source: S5 of the safety statement, `Safety.md`. A session ends when its end is committed: what a leader
-/// decides that is none any more ends nothing. A client that has given up its session believes in nothing.
+/// Source: S5 of the safety statement, `Safety.md`. A session ends when its closing transaction is committed, so the
+/// decision of a deposed leader ends no session. A client that has released its session no longer relies on it.
 struct SessionHold: Invariant {
     static let name = "no session ends while its client may believe in it"
 
-    // Asked for single sessions only.
+    // This set is never iterated, so its order cannot affect the run.
     private var ended: Set<SessionID> = []
 
     mutating func check(_ step: ClusterView.Step, _ view: ClusterView) -> String? {

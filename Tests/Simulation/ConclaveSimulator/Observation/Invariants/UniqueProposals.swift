@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// A zxid is proposed once: whoever logs it logs the same transaction behind the same history.
+/// A zxid is proposed once: every server that logs it logs the same transaction after the same history.
 ///
 /// Source: "Integrity" and "local primary order" of the ZAB specifications; broken by ZOOKEEPER-335, 1081 (an epoch
-/// used twice) and 4925 (a hole handed on).
+/// used twice) and 4925 (a gap in the log passed on to another server).
 struct UniqueProposals: Invariant {
     static let name = "a zxid stands for one transaction behind one history"
 

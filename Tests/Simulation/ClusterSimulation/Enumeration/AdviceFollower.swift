@@ -2,8 +2,8 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveStorage
 
-/// The operator after a sequence, who starts all members and does what their messages say until they serve. Where a
-/// message offers a choice between two histories, the operator keeps the one with the newest write of a client.
+/// Plays the operator after a sequence: it starts all members, and does what their messages say until they serve. Where
+/// a message offers a choice between two histories, the operator keeps the one with the newest write of a client.
 struct AdviceFollower {
     private static let roundLimit = 8
     /// The time within which a member that has just started calls for the operator, and the interval of later calls.
@@ -58,14 +58,15 @@ struct AdviceFollower {
             for index in step.action.namesMember ? [step.member] : [0, 1, 2] { running.stop(index) }
             running.state.change(step)
         }
-        // What an empty server has said at its start holds for as long as it waits.
+        // The advice that an empty server logged at its start stays valid for as long as the server waits.
         for server in running.servers {
             let waits = server.isRunning && !server.isServing
             server.said.removeAll { !waits || !$0.message.contains(Self.ifAllAreEmpty) }
         }
     }
 
-    /// The manual says to give all servers the same list, which no message can say to a server that serves alone.
+    /// Returns the steps that give all servers the same list. The manual asks for this, but a server that serves alone
+    /// cannot know of the problem and logs no message.
     private func lists() -> [OperatorStep] {
         members.indices.filter { members[$0].list != .all }.map { OperatorStep(.listAll, $0) }
     }

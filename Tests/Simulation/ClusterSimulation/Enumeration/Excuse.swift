@@ -1,4 +1,5 @@
-/// A situation in which no server can keep a promise. ``RunningEnsemble`` holds the exact conditions.
+/// A situation in which no server could keep a promise, so that breaking it is not a failure. ``RunningEnsemble`` holds
+/// the exact conditions.
 package enum Excuse: String, CaseIterable, Sendable {
     case oldCopyInQuorum, continuedAloneUnheard, emptyServerListsItself, wipedMajority, noDataLeft
 

@@ -1,6 +1,6 @@
 /// Faults that earlier releases had in their recovery. The enumeration must find each of them.
 package enum OperatorBug: String, CaseIterable, Sendable {
-    /// After `accept-loss` the next leader takes the next epoch, so that tokens are issued again.
+    /// After `accept-loss`, the next leader only increments the epoch, so that earlier tokens are issued again.
     case reusesEpochs
     /// Two members that have lost their `version-2` serve an empty tree at once.
     case forgetsMembership
@@ -13,7 +13,7 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     /// A `give-up` that was pending during a restore sets the restored data aside.
     case keepsDecisionAcrossRestore
 
-    /// The actions among which the bug is looked for. The restriction only saves time.
+    /// The actions to which the search for this bug is restricted. The restriction only saves time.
     var actions: [OperatorStep.Action] {
         switch self {
         case .reusesEpochs: [.wipe, .acceptLoss, .startWithout]

@@ -42,7 +42,7 @@ package struct OperatorEnumeration: Sendable {
         steps = OperatorStep.all(of: planted?.actions ?? OperatorStep.Action.allCases)
     }
 
-    /// Runs one sequence, and returns what happened.
+    /// Runs one sequence, and returns its trace and its verdict.
     package static func replay(_ steps: [OperatorStep], planted: OperatorBug? = nil) -> (
         trace: [String], excuses: Set<Excuse>, broken: BrokenPromise?
     ) {

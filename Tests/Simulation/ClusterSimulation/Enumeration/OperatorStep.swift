@@ -21,7 +21,7 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case listAll = "list-all"
         case startOnly = "start-only"
         case startWithout = "start-without"
-        /// Starts the two other members, and this one when clients have used those.
+        /// Starts the two other members, and starts this member only after clients have used them.
         case startLate = "start-late"
 
         var decision: Decision? { Decision(rawValue: rawValue) }
@@ -30,7 +30,7 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
     }
 
     let action: Action
-    /// The member's index, which is one below its id. It is 0 if the action names no member.
+    /// The member's index, which is its id minus one. It is 0 if the action names no member.
     let member: Int
     /// Which of the step's possible crashes interrupts it.
     var crash: Int?

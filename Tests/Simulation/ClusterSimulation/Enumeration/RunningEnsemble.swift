@@ -60,7 +60,7 @@ final class RunningEnsemble {
         }
     }
 
-    /// Kills all servers, and returns what they leave.
+    /// Kills all servers, and returns the state that they leave behind.
     func stopped() -> StoppedEnsemble {
         for index in servers.indices { stop(index) }
         state.time = ensemble.moment.wall.milliseconds + 1_000
@@ -85,7 +85,7 @@ final class RunningEnsemble {
     func start(_ group: [Int]) -> [(member: Int, error: StorageError)] {
         state.closeRestore()
         advanceClockIfNoFileKnowsTheTokens(starting: group)
-        // Nobody hears what a member knows that has refused to start.
+        // A member that has refused to start cannot share what it knows, so check again without it.
         defer { advanceClockIfNoFileKnowsTheTokens(starting: []) }
         return group.compactMap { index in start(index).map { (index, $0) } }
     }
@@ -157,7 +157,7 @@ final class RunningEnsemble {
         }
     }
 
-    /// Enters into the ledger what the decisions that this start has carried out have said may be lost.
+    /// Records in the ledger the losses that are announced by the decisions that this start has carried out.
     private func noteDecisions(of index: Int) {
         let (server, before) = (servers[index], state.members[index])
         let decisions = before.files.decisions
@@ -229,7 +229,7 @@ final class RunningEnsemble {
 
     // MARK: Clients and judges
 
-    /// The sides, those of single servers first.
+    /// The groups of members that serve under one leader each. Single servers come first.
     private var sides: [Side] {
         var sides: [Side] = []
         for (index, server) in servers.enumerated() where server.isServing {
@@ -252,7 +252,7 @@ final class RunningEnsemble {
         return (try? decisions.history())?.claim.id
     }
 
-    /// Has a client take a token from every leader, and judges the first three promises.
+    /// Lets a client take a token from every leader, and checks the first three promises.
     func useAndJudge() {
         let sides = sides
         var acknowledging: [Side] = []
@@ -262,7 +262,7 @@ final class RunningEnsemble {
             acknowledging.append(side)
             judge(side, missing: missing, token: token)
         }
-        // A single server is the excuse for one leader beyond the first.
+        // Each leader beyond the first must be a single server that has an excuse.
         let excuses = acknowledging.map(excuseAlone)
         if excuses.count(where: { $0 == nil }) > 1 {
             let leaders = acknowledging.map { $0.leader + 1 }

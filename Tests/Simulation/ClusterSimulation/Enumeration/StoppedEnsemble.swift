@@ -59,8 +59,8 @@ struct StoppedEnsemble: Sendable {
         return running.stopped()
     }
 
-    /// Returns the states that a power failure can leave at each disk operation of the step, before and after unsynced
-    /// data has reached the disk.
+    /// Returns the states that a power failure can leave at each disk operation of the step, both with and without the
+    /// unsynced data.
     func crashes(in step: OperatorStep) -> [StoppedEnsemble] {
         if step.action == .start || step.action == .startOnly {
             let running = RunningEnsemble(self, capturesCrashes: true)
@@ -115,7 +115,7 @@ struct StoppedEnsemble: Sendable {
         return []
     }
 
-    /// Notes the open restore in the backup, so that the next one lies above it.
+    /// Records the open restore in the backup, so that the next restore chooses higher zxids.
     mutating func closeRestore() {
         guard let record = openRestore.take() else { return }
         var folder = BackupFolder("/backup", disk: backup)
@@ -170,8 +170,8 @@ struct StoppedEnsemble: Sendable {
 
     // MARK: Merging
 
-    /// A number that is equal for states that differ only in the order of the members, in random ids, in the number of
-    /// writes with the same fate, and in epochs that have the same order and the same distances in thousands.
+    /// A hash by which equivalent states are merged. It ignores the order of the members, random ids, and the number of
+    /// consecutive writes with the same fate. Of the epochs it keeps only their order and their distances in thousands.
     var key: Int {
         let ranked = Set(members.flatMap(\.files.epochs) + [0, ledger.newestEpoch]).sorted()
         let orders = [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]
@@ -230,7 +230,7 @@ extension SimulatedDisk {
     }
 }
 
-/// The lines that tell what happened in one sequence.
+/// The log of what happened in one sequence.
 final class OperatorTrace {
     private(set) var lines: [String] = []
 

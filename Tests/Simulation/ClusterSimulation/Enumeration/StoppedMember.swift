@@ -88,7 +88,7 @@ struct WriteSet: OptionSet, Sendable {
     func has(_ number: Int) -> Bool { contains(WriteSet(only: number)) }
 }
 
-/// What a member's files mean, as the product's own readers see them.
+/// The meaning of a member's files, as the product's own readers see it.
 struct FileSummary: Sendable {
     private(set) var logDirectory = "/data"
     private(set) var record: HistoryRecord?

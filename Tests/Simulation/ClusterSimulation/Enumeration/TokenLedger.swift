@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveWire
 
-/// The writes that clients have had acknowledged, with their tokens, and the losses that commands have announced.
+/// The acknowledged writes of clients with their tokens, and the losses that commands have announced.
 struct TokenLedger: Sendable {
     struct Write: Sendable {
         let token: Zxid
@@ -13,7 +13,7 @@ struct TokenLedger: Sendable {
     private(set) var writes: [Write] = []
     /// The writes whose loss a command has announced, or an excuse has covered.
     var forgiven: WriteSet = []
-    /// The writes whose tokens later ones need not exceed, because an excuse has covered their fall.
+    /// The writes whose tokens need not be exceeded any more, because a lower token has already been excused.
     var overtaken: WriteSet = []
     /// For each history that `recover`, `continue-alone` or `restore` has begun, the writes that it must have. These
     /// commands announce the loss of all others.

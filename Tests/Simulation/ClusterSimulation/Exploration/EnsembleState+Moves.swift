@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// What can happen next.
+/// The moves that are possible in a state.
 extension EnsembleState {
     enum Move {
         /// All servers start for the first time.
@@ -14,16 +14,17 @@ extension EnsembleState {
         case restart(server: Int)
         case breakConnection(end: Int)
         case timeOut(server: Int)
-        /// Nothing is under way, and a server that could serve does not: all clocks go on to the next deadline.
+        /// All clocks advance to the next deadline. This is offered when nothing is in flight, but a server that could
+        /// serve does not.
         case wait(milliseconds: Int64)
     }
 
-    /// More than `initLimit` and `syncLimit`.
+    /// How far a clock jumps in a `timeOut` move. This exceeds both `initLimit` and `syncLimit`.
     private static let jumpMilliseconds = 11 * ClusterOptions.tickMilliseconds
-    /// An ensemble that has not come to serve when its youngest server is so old counts as stuck.
+    /// An ensemble counts as stuck if it does not serve although every running server has been up for this long.
     private static let patienceMilliseconds: Int64 = 30_000
 
-    /// A client that asks for a session: the shortest way to one transaction.
+    /// A request for a new session, which is the shortest way to cause one transaction.
     private static let request: [UInt8] = {
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -33,7 +34,7 @@ extension EnsembleState {
         return writer.bytes
     }()
 
-    /// What happens without a client and without a fault.
+    /// The moves that happen without a client and without a fault.
     private var dueMoves: [Move] {
         let running = servers.indices.filter(isUp)
         var moves = ends.indices.filter { !ends[$0].inbox.isEmpty }.map(Move.deliver)
@@ -67,7 +68,8 @@ extension EnsembleState {
 
     private func serves(_ server: Int) -> Bool { model.servers[server].zabState == .broadcast }
 
-    /// Each connection is offered once: by its lower server, or by the one that is left with bytes to lose.
+    /// Whether a break is offered at this end. Each connection is offered only once: at its lower-numbered server or,
+    /// if it is already closing, at the end that still has bytes to lose.
     private func mayBreak(_ end: End) -> Bool {
         (left.ordersVotes || !end.carriesVotes) && (end.isEnding ? end.inbox.count > 1 : end.server < end.peer)
     }
@@ -108,7 +110,7 @@ extension EnsembleState {
         }
     }
 
-    /// A move from this state, for people.
+    /// Describes a move from this state in words.
     func describe(_ move: Move) -> String {
         switch move {
         case .begin: left.beginsServing ? "all servers start and come to serve" : "all servers start"
@@ -130,7 +132,7 @@ extension EnsembleState.End {
         if carriesVotes { return "a message of the election" }
         var (decoder, packets) = (QuorumPacketDecoder(), [String]())
         decoder.append(bytes.span)
-        // What is no packet is a part of a snapshot.
+        // Bytes that do not decode as a packet are part of a snapshot.
         while let packet = try? decoder.next() {
             packets.append(packet.zxid < .zero ? "\(packet.kind)" : "\(packet.kind) \(packet.zxid)")
         }

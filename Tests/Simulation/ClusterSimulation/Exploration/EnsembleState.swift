@@ -1,33 +1,35 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// One state of an exploration: the servers, what is on its way between them, and the model that has followed them there.
+/// One state of an exploration: the servers, the bytes in flight between them, and the model that has followed their
+/// steps.
 struct EnsembleState {
-    /// One end of a connection. It is gone when its server has closed it or has heard of its end.
+    /// One end of a connection. It is removed once its server has closed it or has learned that it was closed.
     struct End {
         let connection: ServerStep.Connection
         let server: Int
         let line: Int
         let peer: Int
         let carriesVotes: Bool
-        /// What has not arrived. No bytes stand for the end of the connection.
+        /// The chunks that have not arrived yet. An empty chunk marks the end of the connection.
         var inbox: [[UInt8]] = []
 
         var isEnding: Bool { inbox.last?.isEmpty == true }
     }
 
     let states: ServerStates
-    /// Numbers in `states`.
+    /// For each server, the number of its state in `states`.
     private(set) var servers: [Int]
     /// Sorted by server and line.
     var ends: [End] = []
-    /// What may still happen.
+    /// The remaining budget of writes and faults.
     var left: ExplorationBounds
     private(set) var model: ZabModel
-    /// Two for the start and for each fault. An ensemble that needs more elects in circles.
+    /// The highest epoch allowed: two for the start and two for each fault. An ensemble that needs more is stuck in a
+    /// loop of elections.
     let epochLimit: Int
 
-    /// All servers are down, and their disks are empty.
+    /// Creates the initial state, in which all servers are down and their disks are empty.
     init(_ bounds: ExplorationBounds, planted: PlantedBug?) {
         states = ServerStates(bounds, planted: planted)
         servers = Array(0..<bounds.servers)
@@ -40,7 +42,7 @@ struct EnsembleState {
         var hasher = Hasher()
         hasher.combine(servers)
         for end in ends {
-            // The servers know where their lines lead.
+            // The server and the peer of an end need no hashing, because the servers' own states contain them.
             hasher.combine(end.connection)
             hasher.combine(end.inbox.count)
             for bytes in end.inbox { hasher.combine(block: bytes) }
@@ -54,7 +56,7 @@ struct EnsembleState {
 
     func isUp(_ server: Int) -> Bool { self[server].bench.restMilliseconds != nil }
 
-    /// Tells a server something, checks what it does, and puts its bytes on their way.
+    /// Gives a server an input, checks its steps against the model, and queues the bytes that it sends.
     mutating func tell(_ server: Int, _ input: ServerStates.Input) throws(Rejection) {
         let (next, output) = states.successor(of: servers[server], on: input)
         servers[server] = next
@@ -66,7 +68,7 @@ struct EnsembleState {
         for (line, peer, port) in output.dialled { try connect(line, of: server, to: peer, port) }
     }
 
-    /// The oldest bytes arrive at an end.
+    /// Delivers the oldest chunk to an end.
     mutating func deliver(to index: Int) throws(Rejection) {
         let (bytes, line) = (ends[index].inbox.removeFirst(), ends[index].line)
         try tell(ends[index].server, bytes.isEmpty ? .closed(line: line) : .received(bytes, line: line))
@@ -95,7 +97,7 @@ struct EnsembleState {
         try tell(server, .dialled(line: line, succeeded: true))
     }
 
-    /// The step with the name of a connection in the place of the server's own line.
+    /// Returns the step with the server's own line number replaced by the shared name of the connection.
     private func named(_ step: ServerStep, of server: Int) -> ServerStep {
         func name(_ line: ServerStep.Connection) -> ServerStep.Connection {
             guard let index = index(of: Int(line), at: server) else { preconditionFailure("line \(line) is closed") }

@@ -1,27 +1,27 @@
 import ConclaveSimulator
 
-/// Every state that a small ensemble of real servers can reach within some bounds, breadth-first.
+/// A breadth-first search of every state that a small ensemble of real servers can reach within given bounds.
 ///
-/// The model of ZAB judges every step. README.md in this folder says what is left out.
+/// The model of ZAB checks every step. README.md in this folder says what is left out.
 package struct Exploration: Sendable {
-    /// Different states of the ensemble, and of single servers.
+    /// The number of distinct states of the ensemble, and of single servers.
     package private(set) var states = 1
     package private(set) var serverStates = 0
     package private(set) var moves = 0
-    /// Every state that so many moves lead to was seen.
+    /// Every state that is reachable in this many moves has been visited.
     package private(set) var depth = 0
-    /// There are no others within the bounds.
+    /// Whether every state within the bounds has been visited.
     package private(set) var isComplete = false
     /// The highest epoch that a server entered, and the most transactions that were delivered, in any state.
     package private(set) var epochs: Int64 = 0
     package private(set) var delivered = 0
-    /// With a shortest sequence of moves that leads to it.
+    /// The first rejected step, with a shortest sequence of moves that leads to it.
     package private(set) var failure: (rejection: Rejection, trace: [String])?
 
-    /// How a state was first reached: from which one, and by which of its moves.
+    /// How a state was first reached: its parent state, and the index of the move.
     private typealias Origin = (parent: Int32, move: Int32)
 
-    /// - Parameter goesOn: is asked before each state is expanded.
+    /// - Parameter goesOn: called before each state is expanded. The search stops if it returns `false`.
     package init(_ bounds: ExplorationBounds, planted: PlantedBug? = nil, while goesOn: (Exploration) -> Bool) {
         let first = EnsembleState(bounds, planted: planted)
         var seen: Set = [first.fingerprint]

@@ -1,17 +1,18 @@
-/// How much may happen in one history of an exploration.
+/// Limits how much may happen in one history of an exploration.
 package struct ExplorationBounds: Hashable, Sendable {
     package var servers = 3
-    /// Transactions that clients ask for.
+    /// The number of transactions that clients request.
     package var writes = 0
-    /// Losses of power. A server that is down may start again at any time.
+    /// The number of power losses. A server that is down may start again at any time.
     package var crashes = 0
-    /// Connections that break with everything that is on its way.
+    /// The number of connections that break, losing all data in flight.
     package var breaks = 0
-    /// Jumps of one server's clock beyond all its limits.
+    /// How often a server's clock jumps past all of its timeouts.
     package var timeouts = 0
-    /// The history begins when all servers serve, after one fixed way there. Otherwise it begins with empty disks.
+    /// Whether the history begins with all servers serving, after one fixed start-up sequence. Otherwise it begins with
+    /// empty disks.
     package var beginsServing = false
-    /// Votes arrive in every order too. Otherwise each arrives at once.
+    /// Whether every order in which votes can arrive is explored too. Otherwise each vote arrives at once.
     package var ordersVotes = false
     /// Followers always catch up from a snapshot.
     package var sendsSnapshots = false
@@ -34,7 +35,7 @@ package struct ExplorationBounds: Hashable, Sendable {
         }
     }
 
-    /// What `simulate --explore` goes through, in this order.
+    /// The bounds that `simulate --explore` works through, in this order.
     package static let ladder = [
         "writes=1", "writes=3,serving", "writes=1,breaks=1,serving", "writes=1,timeouts=1,serving",
         "timeouts=2,serving", "writes=1,crashes=1,serving,votes", "writes=1,crashes=1,serving,snapshots",

@@ -4,12 +4,13 @@ import ConclaveReplica
 import ConclaveStorage
 import ConclaveWire
 
-/// A hash of everything that a value stores, found by reflection: a new field of a machine is part of it at once.
+/// Hashes everything that a value stores. It uses reflection, so a new field of a machine is included automatically.
 struct Fingerprint {
     private enum Method { case skipped, bytes, hashed, queue, proposal, reflected }
 
-    /// How each type is hashed. Options never change in an exploration, no decision depends on metrics, and budget and
-    /// window have no limit there. What a server reports about itself follows from its other state.
+    /// How each type is hashed. Some types are skipped: options never change in an exploration, no decision depends on
+    /// metrics, and the turn budget and the send window are unlimited there. What a server reports about itself follows
+    /// from its other state.
     private var methods: [ObjectIdentifier: Method] = [
         ObjectIdentifier(ClusterOptions.self): .skipped, ObjectIdentifier(EnsembleOptions.self): .skipped,
         ObjectIdentifier(ServerOptions.self): .skipped, ObjectIdentifier(StorageOptions.self): .skipped,
@@ -21,12 +22,13 @@ struct Fingerprint {
         ObjectIdentifier([UInt8].self): .bytes, ObjectIdentifier(Proposal.self): .proposal,
     ]
 
-    /// By the bits of a value. Most parts of a machine stay the same in a step, and reflection is slow. The value is kept, so the
-    /// memory that its bits point to is neither changed nor used again.
+    /// A cache of hashes, keyed by the raw bits of the value, because reflection is slow and most parts of a machine do
+    /// not change in a step. The cache retains each value, so the memory that its bits point to is neither changed nor
+    /// reused.
     private var recent: [Int: (value: Any, hash: Int)] = [:]
     private static let recentLimit = 100_000
 
-    /// 64 bits, comparable within one process.
+    /// Returns a 64-bit hash, which is comparable only within one process.
     mutating func of(_ value: Any) -> Int {
         let method = method(for: type(of: value))
         if method == .skipped { return 0 }
@@ -80,7 +82,7 @@ struct Fingerprint {
     }
 }
 
-/// Equal elements are equal queues, wherever they lie in the ring.
+/// Lets a ring buffer be hashed by its elements alone, whatever their position in the ring.
 private protocol Queue {
     var elements: Any { get }
 }
@@ -90,7 +92,7 @@ extension RingBuffer: Queue {
 }
 
 extension Hasher {
-    /// Many times as fast as byte by byte.
+    /// Hashes the bytes as one block, which is many times faster than hashing them one by one.
     mutating func combine(block: [UInt8]) {
         combine(block.count)
         // Safe: the pointer does not leave the closure.

@@ -1,8 +1,9 @@
 import ConclaveSimulator
 
-/// Every state in which a single server was seen, by number, and what each input made of it.
+/// Numbers every state in which a single server has been seen, and caches the result of each input in that state.
 ///
-/// An ensemble has far more states than its servers have, so the real machines run once for many of its steps.
+/// An ensemble has far more states than its servers have, so one run of the real machine serves many steps of the
+/// ensemble.
 final class ServerStates {
     typealias Input = Bench<ReplicaServer>.Input
     typealias Output = Bench<ReplicaServer>.Output
@@ -14,7 +15,7 @@ final class ServerStates {
         fileprivate init(_ bench: Bench<ReplicaServer>) { self.bench = bench }
     }
 
-    /// The first ones are the servers before their first start.
+    /// All states, by number. The first ones are those of the servers before their first start.
     private(set) var all: [State]
     private var numbers: [Int: Int] = [:]
     private var fingerprint = Fingerprint()
@@ -25,7 +26,7 @@ final class ServerStates {
         (options.servers, options.clients) = (bounds.servers, 0)
         setup = ReplicaServer.Setup(planted: planted)
         setup.adjust = { cluster in
-            // Whatever happens by itself multiplies the states.
+            // Turn off everything that a server does spontaneously, because it would multiply the states.
             (cluster.leaderTimeoutMilliseconds, cluster.leaseMilliseconds, cluster.triesLeases) = (0, 0, false)
             (cluster.hasDefaultUpkeep, cluster.snapshotEvery, cluster.shortagePerMille) = (true, 1_000, 0)
             (cluster.commitLogCount, cluster.containerMilliseconds) = (100, 600_000)

@@ -3,7 +3,7 @@ import ConclaveIdentity
 import ConclaveSimulator
 import ConclaveWire
 
-/// A client that believes what Curator and kazoo believe, on a link that flaps.
+/// A client that trusts its session exactly when Curator and kazoo do, on a link that flaps.
 ///
 /// It logs in with SASL, but trusts its session from the moment of a positive connect response. It stops trusting the
 /// session when the connection closes, or after two thirds of the timeout in which it has heard nothing. Its link fails
@@ -82,7 +82,7 @@ package struct ForeignClient: SimulatedClient {
 
     // MARK: The connection
 
-    /// Ends the connection, at which Curator and kazoo report SUSPENDED.
+    /// Closes the connection. Curator and kazoo report SUSPENDED at this point.
     private mutating func leave(_ world: inout World, staysAway: Bool = false) {
         guard let old = connection.take() else { return }
         if let session { world.observe(.released(session.session)) }

@@ -14,7 +14,8 @@ struct OldApacheServer: Sendable {
     private var opening: QuorumPacketDecoder?
     /// The packets from the DIFF on, which Apache's follower keeps in memory until NEWLEADER.
     private var buffered: (packets: QuorumPacketDecoder, bytes: [UInt8])?
-    /// The number of early writes of the epoch whose reports the machine must not get, because it did not order them.
+    /// The number of early epoch writes that are still pending. Their reports are hidden from the machine, which did
+    /// not request them.
     var earlyEpochWrites = 0
     /// How much longer the next write to the log takes.
     var logDelayMilliseconds: Int64 = 0
@@ -56,7 +57,7 @@ struct OldApacheServer: Sendable {
     }
 
     /// Changes a packet that this server sends.
-    /// - Parameter passesForSafe: whether leaders are to take this server for one of Conclave's, as a planted bug.
+    /// - Parameter passesForSafe: a planted bug, which makes leaders mistake this server for one of Conclave's.
     func sent(_ packet: QuorumPacket, passesForSafe: Bool) -> QuorumPacket {
         var packet = packet
         if packet.kind == .ackEpoch, !passesForSafe, var ack = try? AckEpoch(packet.data) {

@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// Judges lasting watches: in each spell the client hears of every change, once, in the order in which they happened,
-/// each before it sees a state in which the change has happened.
+/// Checks persistent and recursive watches. In each spell, the client must receive one event for every change, in the
+/// order of the changes, and before it sees a state that contains the change.
 ///
-/// Only within one transaction the order is left open: the end of a session removes several nodes.
+/// The order is unspecified only within one transaction, such as the end of a session, which removes several nodes.
 struct LastingWatchJudge {
     typealias Record = ClientRecord<TreeRequest<Int64>, TreeResponse<Int64>, TreeWatchKey>
 
@@ -44,9 +44,9 @@ struct LastingWatchJudge {
         return nil
     }
 
-    /// Everything that has happened to nodes, in order.
+    /// Returns every change to a node, in the order of the committed history.
     private func replay() -> [Change] {
-        // Asked for single keys only.
+        // This dictionary is never iterated, so its order cannot affect the result.
         var writes: [RequestKey: TreeRequest<Int64>] = [:]
         for (record, _) in witnesses {
             for operation in record.operations where operation.isWrite {
@@ -59,7 +59,7 @@ struct LastingWatchJudge {
         for entry in committed {
             switch entry.kind {
             case .request:
-                // That there is one was checked before.
+                // `HistoryJudge` has already checked that every committed request was sent by a client.
                 guard let request = writes[RequestKey(session: entry.session, cxid: entry.cxid)] else { continue }
                 _ = model.perform(request, session: entry.session, zxid: entry.zxid)
             case .closeSession: model.close(entry.session, zxid: entry.zxid)
@@ -70,7 +70,7 @@ struct LastingWatchJudge {
         return changes
     }
 
-    /// What was heard is the beginning of what has happened.
+    /// Checks that the received events are a prefix of the expected ones.
     private func compare(
         _ spell: LastingWatch.Spell, _ expected: [Change], _ watch: LastingWatch
     ) -> (rule: String, detail: String)? {
@@ -93,7 +93,7 @@ struct LastingWatchJudge {
         return nil
     }
 
-    /// Whoever has seen a state has heard of everything that led there.
+    /// Checks that a client that has seen a state has received the events of all changes up to that state.
     private func findLost(
         _ spell: LastingWatch.Spell, _ expected: [Change], _ watch: LastingWatch, _ record: Record
     ) -> (rule: String, detail: String)? {

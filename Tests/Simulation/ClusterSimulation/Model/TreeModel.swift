@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// A tree of nodes as ZooKeeper's documentation describes it, as simple as can be.
+/// The simplest possible model of a tree of nodes, as ZooKeeper's documentation describes it.
 package struct TreeModel<Value: TreeValue>: ReferenceModel {
     package typealias Request = TreeRequest<Value>
     package typealias Response = TreeResponse<Value>
@@ -33,14 +33,14 @@ package struct TreeModel<Value: TreeValue>: ReferenceModel {
         "/": Node(value: .none, czxid: .zero, mzxid: .zero, pzxid: .zero, owner: .none, children: ["zookeeper"])
     ]
     private var changes: [TreeWatchKey] = []
-    /// For lasting watches, which are told every time; only if wanted.
+    /// Whether to collect an event for every change, which the check of persistent and recursive watches needs.
     package var keepsEvents = false
     private var events: [WatchEvent] = []
 
     package init() {}
 
-    /// A tree that has these nodes from the beginning, each with the next sequence number of its children. The root does
-    /// not show them.
+    /// Creates a tree that has these nodes from the beginning, each with the next sequence number for its children. The
+    /// root does not list them as children.
     package init(childCreates: [String: Int32]) {
         for (path, creates) in childCreates {
             place(path)
@@ -126,7 +126,7 @@ package struct TreeModel<Value: TreeValue>: ReferenceModel {
         guard above.owner == .none else { throw Refusal(.noChildrenForEphemerals) }
         nodes[path] = Node(value: value, czxid: zxid, mzxid: zxid, pzxid: zxid, owner: owner)
         nodes[parent]?.children.insert(Self.split(path).name)
-        // At its end the counter stops, and a create leaves no trace in the parent.
+        // The counter stops at its maximum. A create then changes neither the parent's counter nor its `pzxid`.
         if above.creates < .max {
             nodes[parent]?.creates += 1
             nodes[parent]?.pzxid = zxid
@@ -173,7 +173,7 @@ package struct TreeModel<Value: TreeValue>: ReferenceModel {
         return changes
     }
 
-    /// What lasting watches must hear of the last write or end of a session.
+    /// Returns the events that persistent and recursive watches must receive for the last write or end of a session.
     package mutating func takeEvents() -> [WatchEvent] {
         defer { events.removeAll(keepingCapacity: true) }
         return events
@@ -197,7 +197,7 @@ package struct TreeModel<Value: TreeValue>: ReferenceModel {
         case .bundle(let reads):
             return .multi(
                 reads.map { part in
-                    // Children in a bundle come without the parent's facts.
+                    // In a bundle, a list of children comes without the parent's stat.
                     guard case .children(let names, _) = read(part, session: session) else {
                         return read(part, session: session)
                     }
@@ -207,7 +207,7 @@ package struct TreeModel<Value: TreeValue>: ReferenceModel {
         }
     }
 
-    /// What a node holds and its facts; `nil` if it does not exist.
+    /// Returns a node's value and stat, or `nil` if it does not exist.
     package func node(at path: String) -> (value: Value, stat: TreeStat)? {
         nodes[path].map { ($0.value, $0.stat) }
     }

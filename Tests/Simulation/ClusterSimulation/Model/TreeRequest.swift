@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// What nodes hold.
+/// The type of the values that nodes hold.
 package protocol TreeValue: Equatable, Sendable {
-    /// What the root holds.
+    /// The value of the root.
     static var none: Self { get }
 }
 
@@ -14,7 +14,7 @@ extension [UInt8]: TreeValue {
     package static var none: [UInt8] { [] }
 }
 
-/// What clients ask for.
+/// A client's request, in the terms of the model.
 package enum TreeRequest<Value: TreeValue>: Equatable, Sendable {
     case create(String, value: Value, isEphemeral: Bool, isSequential: Bool)
     case delete(String, version: Int32)
@@ -26,7 +26,7 @@ package enum TreeRequest<Value: TreeValue>: Equatable, Sendable {
     case children(String)
     /// Several reads at once, each with an answer of its own.
     case bundle([TreeRequest])
-    /// Goes through the leader; asks for nothing.
+    /// A request that goes through the leader and returns no data.
     case sync(String)
 
     package var isWrite: Bool {
@@ -37,13 +37,13 @@ package enum TreeRequest<Value: TreeValue>: Equatable, Sendable {
     }
 }
 
-/// What clients are told. Times are left out: they are the leader's.
+/// The answer to a request. Times are left out, because they come from the leader's clock.
 package enum TreeResponse<Value: TreeValue>: Equatable, Sendable {
     case done
     case created(String)
     case stat(TreeStat)
     case data(Value, TreeStat)
-    /// Without facts in a bundle.
+    /// The stat is `nil` in the answer to a bundle.
     case children([String], TreeStat?)
     case error(Int32)
     case multi([TreeResponse])
@@ -60,7 +60,7 @@ package struct TreeStat: Equatable, Sendable {
     package var children: Int32
 }
 
-/// What a watch is set on.
+/// The target of a watch: a node, or its list of children.
 package struct TreeWatchKey: Hashable, Sendable {
     package var path: String
     package var isOnChildren: Bool

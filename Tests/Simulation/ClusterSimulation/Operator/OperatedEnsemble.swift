@@ -5,7 +5,8 @@ import ConclaveSimulator
 import ConclaveStorage
 import ConclaveWire
 
-/// Up to five machines at two sites, their links and disks, in simulated time. It carries out what the servers ask for.
+/// Up to five machines at two sites, with their links and disks, in simulated time. It carries out the actions of the
+/// servers.
 final class OperatedEnsemble {
     private struct Link {
         let port: PeerPort
@@ -18,16 +19,16 @@ final class OperatedEnsemble {
     private(set) var time: Int64 = 0
     /// The wall clock at `time` 0, in milliseconds since 1970.
     var wallOrigin: Int64 = 1_700_000_000_000
-    /// Servers that nobody reaches.
+    /// The servers that are cut off from all others.
     private(set) var away: [ServerID] = []
-    /// What has happened, if somebody wants to read it.
+    /// The log of the run, or `nil` if none is kept.
     var trace: [String]?
     private(set) var failure: (rule: String, text: String)?
-    /// Takes what a server sends to a client.
+    /// Called with the bytes that a server sends to a client.
     var onOutput: (OperatedServer, ConnectionID, [UInt8]) -> Void = { _, _, _ in }
-    /// Is called when a server has performed a storage request.
+    /// Called when a server has performed a storage request.
     var onStored: (OperatedServer) -> Void = { _ in }
-    /// The latest first.
+    /// The scheduled work, sorted with the latest first.
     private var planned: [(time: Int64, work: () -> Void)] = []
     private var links: [(id: LinkID, link: Link)] = []
     private var serial: UInt64 = 0
@@ -51,7 +52,7 @@ final class OperatedEnsemble {
         planned.insert((due, work), at: (planned.lastIndex { $0.time > due } ?? -1) + 1)
     }
 
-    /// Something reaches a process, unless that has ended by then.
+    /// Schedules work for a server. The work is dropped if the server's process has ended by then.
     private func plan(
         for server: OperatedServer, life: Int, in milliseconds: Int64, _ work: @escaping (OperatedServer) -> Void
     ) {
@@ -86,7 +87,7 @@ final class OperatedEnsemble {
 
     // MARK: Processes
 
-    /// - Returns: why the server refuses to start.
+    /// - Returns: the error with which the server refuses to start, or `nil` if it runs.
     @discardableResult
     func start(_ server: OperatedServer) -> StorageError? {
         guard !server.isRunning else { return nil }
@@ -99,7 +100,7 @@ final class OperatedEnsemble {
         return nil
     }
 
-    /// - Parameter survival: what is left of unsynced data; `nil` leaves that to chance.
+    /// - Parameter survival: how much unsynced data survives. If it is `nil`, this is chosen at random.
     func stop(_ server: OperatedServer, leaving survival: Survival? = nil) {
         guard server.isRunning else { return }
         note("S\(server.id) is killed")
@@ -114,7 +115,7 @@ final class OperatedEnsemble {
         for server in servers where ids.contains(server.id) { closeLinks(of: server) }
     }
 
-    /// Does what a server has asked for.
+    /// Carries out a server's pending actions.
     func serve(_ server: OperatedServer) {
         var isBusy = server.isRunning
         while isBusy {

@@ -7,7 +7,8 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// One machine of an ensemble that an operator looks after: a disk, a list of servers, and perhaps a process.
+/// One machine of an ensemble that an operator looks after: its disk, its list of servers, and its process if it is
+/// running.
 final class OperatedServer {
     static let folder = "/data/version-2/"
 
@@ -15,25 +16,25 @@ final class OperatedServer {
     enum Manner {
         case member(of: [ServerID])
         case alone
-        /// Alone, by a release that knows nothing of ids.
+        /// Standalone, under an earlier release that has no cluster ids.
         case aloneAsEarlierRelease
     }
 
     let id: ServerID
     var manner = Manner.alone
     var logDirectory = "/data"
-    /// Changes what a start has found on disk, to plant a bug.
+    /// A hook that changes the data that a start has read from disk, to plant a bug.
     var misread: (inout MemberData) -> Void = { _ in }
     var replica: ReplicaMachine?
     var performer: StoragePerformer<SimulatedDisk>?
-    /// Grows with every stop: what was on its way to an earlier process does not reach this one.
+    /// Counts the stops, so that events for an earlier process do not reach the current one.
     private(set) var life = 0
     private(set) var isRunning = false
     private(set) var isServing = false
     private(set) var nextDeadline = Instant.distantFuture
-    /// When the disk has done what it was given.
+    /// The time at which the disk will have completed its queued requests.
     var diskBusyUntil: Int64 = 0
-    /// All that it has told its operator.
+    /// The events that the server has logged.
     var said: [ServerEvent] = []
     private var restingDisk = SimulatedDisk()
 
@@ -59,10 +60,11 @@ final class OperatedServer {
         return configuration
     }
 
-    /// To be called when the machine has taken an event. Reading through the optional each time copies all of it.
+    /// Caches the machine's deadline and role. Call this after every event. The cache is needed because each read
+    /// through the optional copies the whole machine.
     func refresh() { (nextDeadline, isServing) = replica?.glance() ?? (.distantFuture, false) }
 
-    /// For each path, whether it has the node.
+    /// Returns, for each path, whether the server's tree has that node.
     func shows(_ paths: [NodePath]) -> [Bool] { replica?.shows(paths) ?? paths.map { _ in false } }
 
     func decide(_ decision: Decision) {
@@ -82,7 +84,7 @@ final class OperatedServer {
         refresh()
     }
 
-    /// - Throws: what the server refuses to start with.
+    /// - Throws: the error with which the server refuses to start.
     func start(_ settings: OperatorRun.Settings, seed: UInt64, at moment: Moment) throws(StorageError) {
         var storage = StorageOptions()
         (storage.preallocateBytes, storage.snapshotEvery, storage.seed) = (1_024, settings.snapshotEvery, seed)
@@ -145,7 +147,7 @@ final class OperatedServer {
     }
 }
 
-/// Mutating, so that they work in place.
+/// These methods are mutating so that they run in place, without a copy of the machine.
 extension ReplicaMachine {
     fileprivate mutating func glance() -> (Instant, Bool) { (nextDeadline, servingRole.hasQuorum) }
 

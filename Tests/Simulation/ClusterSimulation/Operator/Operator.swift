@@ -4,7 +4,7 @@ import ConclaveSimulator
 import ConclaveStorage
 import ConclaveWire
 
-/// The person in an ``OperatorRun``.
+/// The simulated human operator of an ``OperatorRun``.
 struct Operator {
     private enum Step: CaseIterable {
         case restoreOne, rollBackOne, rollBackMajority, swapTwo, copyToAll, wipeOne, wipeMajority, startWithoutList
@@ -15,11 +15,11 @@ struct Operator {
     private let ledger: WriteLedger
     private var random: SeededRandom
     private var members: [OperatedServer] = []
-    /// Copies of all disks, as the snapshots of virtual machines are.
+    /// Copies of all disks, like the snapshots of virtual machines.
     private var copies: [SimulatedDisk] = []
-    /// Something was done after which acknowledged writes may be out of service.
+    /// Whether the operator has done something after which acknowledged writes may no longer be served.
     private var mayLose = false
-    /// A server that stands alone beside the ensemble.
+    /// A server that runs standalone beside the ensemble.
     private var stray: OperatedServer?
     private(set) var steps: [String] = []
 
@@ -29,7 +29,7 @@ struct Operator {
         self.random = random
     }
 
-    /// - Returns: how many acknowledged writes lie only in files in the end.
+    /// - Returns: how many acknowledged writes are no longer served in the end, but are preserved in files.
     mutating func work() -> Int {
         members = Array(ensemble.servers.prefix([1, 1, 3, 3, 3, 5][random.index(below: 6)]))
         let isAlone = members.count == 1 && random.chance(perMille: 500)
@@ -60,7 +60,7 @@ struct Operator {
 
     // MARK: Time
 
-    /// Clients write, for no longer than this.
+    /// Lets clients write for a random time of at most `most` milliseconds.
     private mutating func pass(_ most: Int64) {
         let end = ensemble.time + random.magnitude(1...most)
         while ensemble.time < end, ensemble.failure == nil {
@@ -71,7 +71,7 @@ struct Operator {
         }
     }
 
-    /// Clients write, and now and then a server dies and comes back.
+    /// Lets clients write, while now and then a server dies and comes back.
     private mutating func live() {
         for _ in 0..<random.between(0...2) {
             pass(3_000)
@@ -102,7 +102,7 @@ struct Operator {
 
     // MARK: Steps
 
-    /// - Returns: whether the servers may call for a person.
+    /// - Returns: whether the servers may need the operator's help after this step.
     private mutating func take(_ step: Step) -> Bool {
         let majority = members.count / 2 + 1
         switch step {
@@ -138,7 +138,7 @@ struct Operator {
         return true
     }
 
-    /// The other servers may be away meanwhile.
+    /// Replaces the disks of these servers and restarts them. The other servers may be unreachable meanwhile.
     private mutating func replaceDisks(_ servers: [OperatedServer], with disk: (Int) -> SimulatedDisk) {
         for server in servers { ensemble.stop(server) }
         for server in servers { server.disk = disk(Int(server.id.rawValue) - 1) }
@@ -150,7 +150,7 @@ struct Operator {
         ensemble.setAway([])
     }
 
-    /// As a restore leaves it: an earlier state, a much later epoch and a new id.
+    /// Returns the disk as a restore leaves it: with an earlier state, a much later epoch and a new cluster id.
     private static func restored(_ copy: SimulatedDisk, _ seed: UInt64) -> SimulatedDisk {
         var disk = copy.removing(OperatedServer.folder + "conclave.")
         let accepted = disk.contents(of: OperatedServer.folder + FileName.acceptedEpoch) ?? []
@@ -159,7 +159,7 @@ struct Operator {
             disk.put(Array("\(epoch)".utf8), at: OperatedServer.folder + name)
         }
         var volume = Volume(disk: disk)
-        // A disk without faults.
+        // This disk has no faults, so the write cannot fail.
         try? HistoryRecord(.settled(ClusterID(random: seed)), .ensemble).publish(in: "/data/version-2", &volume)
         return volume.disk
     }
@@ -169,7 +169,7 @@ struct Operator {
         ensemble.stop(server)
         server.manner =
             isEarlier ? .aloneAsEarlierRelease : random.chance(perMille: 500) ? .alone : .member(of: [server.id])
-        // It has the same id and more transactions, so it may be elected.
+        // The server keeps its cluster id and gains transactions, so it may be elected when it returns.
         if isEarlier { mayLose = true }
         if let refusal = ensemble.start(server) {
             if refusal.description.contains(Decision.continueAlone.rawValue), random.chance(perMille: 700) {
@@ -212,7 +212,8 @@ struct Operator {
         mend(needsPerson: ensemble.settings.planted != nil)
     }
 
-    /// By new lists. Only from one server, which is restarted first, nothing can go wrong.
+    /// Grows the ensemble by restarting its servers with a longer list. This is safe only if the ensemble had one
+    /// server, and that server is restarted first.
     private mutating func grow() -> Bool {
         let old = members
         members = Array(ensemble.servers.prefix(old.count == 1 && random.chance(perMille: 700) ? 3 : 5))
@@ -234,7 +235,7 @@ struct Operator {
         members.allSatisfy { $0.isServing && $0.replica?.leaderID == members[0].replica?.leaderID }
     }
 
-    /// Waits until all serve, and does what their messages say until they do.
+    /// Waits until all members serve, and follows the advice in their messages while they do not.
     private mutating func mend(needsPerson: Bool) {
         for _ in 0..<8 {
             for _ in 0..<120 where !isWell && ensemble.failure == nil {

@@ -1,8 +1,8 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// One ensemble with an operator, who grows it and handles its disks at random moments, right and wrong, and then does what the
-/// servers' messages say.
+/// A run of one ensemble with an operator. The operator grows the ensemble and handles its disks at random moments,
+/// both correctly and wrongly, and then does what the servers' messages say.
 package struct OperatorRun: Sendable {
     /// Mistakes that the judges must find.
     package enum Bug: String, CaseIterable, Sendable {
@@ -10,11 +10,11 @@ package struct OperatorRun: Sendable {
         case forgetsClusterID
         /// Empty servers erase the only copy.
         case keepsNothing
-        /// A member serves another tree.
+        /// A member serves a tree that differs from that of the others.
         case servesWrongDigest
     }
 
-    /// What a seed draws for all servers.
+    /// The settings that a seed draws for all servers.
     struct Settings {
         var planted: Bug?
         var initLimit: Int64 = 10
@@ -45,10 +45,10 @@ package struct OperatorRun: Sendable {
 
     package let seed: UInt64
     package let failure: (rule: String, text: String)?
-    /// The names of what the operator has done.
+    /// The names of the steps that the operator has taken.
     package let steps: [String]
     package let acknowledged: Int
-    /// Acknowledged writes that are not served in the end, and lie in files.
+    /// The number of acknowledged writes that are no longer served in the end, but are preserved in files.
     package let kept: Int
     package let trace: [String]
 

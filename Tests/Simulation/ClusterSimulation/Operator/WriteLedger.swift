@@ -5,14 +5,14 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// Clients that make a node each, and the judge of what becomes of those.
+/// Runs clients that each create one node, and checks what becomes of those nodes.
 final class WriteLedger {
     private struct Write {
         let path: NodePath
         var isAcknowledged = false
-        /// The operator has destroyed the last copy.
+        /// Whether the operator has destroyed the last copy of the write.
         var isWrittenOff = false
-        /// It went to a server that stood alone beside the ensemble.
+        /// Whether the write went to a server that ran standalone beside the ensemble.
         let isStray: Bool
     }
 
@@ -89,9 +89,10 @@ final class WriteLedger {
 
     // MARK: Judges
 
-    /// To be called when the operator has changed disks.
+    /// Writes off the writes of which no copy is left. Call this after the operator has replaced disks.
     ///
-    /// A copy may bring along old logs whose place a snapshot has taken. What only those hold is not part of its history.
+    /// A copied disk may contain old logs that a snapshot has superseded. A write that only those logs hold is not part
+    /// of the disk's history.
     func writeOff(replaced: [OperatedServer]) {
         var kept: Set<Int> = []
         for server in ensemble.servers {
@@ -110,7 +111,8 @@ final class WriteLedger {
         for number in writes.indices where !kept.contains(number) { writes[number].isWrittenOff = true }
     }
 
-    /// Servers of one leader never differ. Others do no longer than it takes a leader to notice that it has no quorum.
+    /// Checks that the served trees do not diverge. Servers under one leader must never diverge. Other servers may
+    /// diverge only for as long as it takes a leader to notice that it has lost its quorum.
     func compareTrees() {
         let paths = writes.map(\.path)
         let serving = ensemble.servers.filter(\.isServing).map { ($0, $0.shows(paths)) }
@@ -137,9 +139,9 @@ final class WriteLedger {
 
     private static let oneTree = "never are two different trees served under one list"
 
-    /// To be called when all servers serve.
-    /// - Parameter mayLose: whether the operator has done something after which writes may be out of service.
-    /// - Returns: how many acknowledged writes lie only in files.
+    /// Makes the final checks. Call this once all servers serve.
+    /// - Parameter mayLose: whether the operator has done something after which writes may no longer be served.
+    /// - Returns: how many acknowledged writes are no longer served, but are preserved in files.
     func conclude(at server: OperatedServer, mayLose: Bool) -> Int {
         let shown = server.shows(writes.map(\.path))
         let missing = writes.indices.filter { writes[$0].isAcknowledged && !shown[$0] }
@@ -160,7 +162,8 @@ final class WriteLedger {
         return missing.count(where: kept.contains)
     }
 
-    /// Disks go from machine to machine, so the message may be another server's.
+    /// Whether a log message names the folder of this file. Disks move between machines, so any server's message
+    /// counts.
     private func isNamed(_ path: String, by server: OperatedServer) -> Bool {
         let parts = path.split(separator: "/")
         guard parts.count > 2, parts[1] != FileName.versionDirectory || parts.count > 3 else { return false }

@@ -5,12 +5,12 @@ import ConclaveSimulator
 import ConclaveTree
 import ConclaveWire
 
-/// What planted bugs of servers remember.
+/// The state that the planted bugs of servers need.
 struct Mischief: Sendable {
     private var count: UInt64 = 0
-    /// The beginning of a snapshot, per connection, until all sessions are there; empty afterwards.
+    /// For each connection, the start of a snapshot, buffered until it includes all sessions. It is empty afterwards.
     private var beginnings: [LinkID: [UInt8]] = [:]
-    /// What this server has negotiated for its new sessions.
+    /// The timeouts that this server has negotiated for its new sessions.
     var negotiated: [SessionID: Int32] = [:]
     /// The packets that a leader holds back while it stores an epoch; `nil` while it stores none.
     var heldPackets: [LinkAction]?
@@ -19,13 +19,14 @@ struct Mischief: Sendable {
     /// The connections whose connect response from the machine must be dropped.
     var answeredEarly: Set<ConnectionID> = []
 
-    /// True once in so many calls, evenly.
+    /// Returns `true` on every `calls`-th call.
     mutating func onceIn(_ calls: UInt64) -> Bool {
         count += 1
         return count % calls == 0
     }
 
-    /// A snapshot begins with the number of sessions, each with 8 bytes of id and 4 of time-out.
+    /// Removes the sessions from a snapshot. A snapshot begins with the number of sessions, followed by 8 bytes of id
+    /// and 4 bytes of timeout for each.
     mutating func dropSessions(_ bytes: [UInt8], for link: LinkID) -> [UInt8] {
         if beginnings[link]?.isEmpty == true { return bytes }
         let beginning = beginnings[link, default: []] + bytes
@@ -44,7 +45,7 @@ extension ReplicaServer {
             pulse.delays?.syncMilliseconds = 0
             return pulse.frame
         }
-        // length | state | leader | zxid …, from a server that votes for itself.
+        // A vote has the layout length | state | leader | zxid …. Only server 1's votes for itself are changed.
         guard planted == .electsTheStale, id.rawValue == 1, bytes.count >= 24 else { return bytes }
         var reader = ByteReader(bytes, in: 8..<24)
         guard let leader = try? reader.readInt64(), let zxid = try? reader.readInt64(), leader == 1 else {
@@ -83,7 +84,7 @@ extension ReplicaServer {
         case (.givesNoSignOfLife, .ping) where packet.zxid == QuorumPacket.noZxid: return []
         case (.changesProposals, .proposal):
             guard mischief.onceIn(50), var body = packet.data, body.count > 40 else { break }
-            // The leader's clock, which is the same for everybody.
+            // Flip a bit of the leader's timestamp, which must be the same on every server.
             body[27] ^= 1
             packet.data = body
         case (.revivesSessions, .revalidate):
@@ -98,7 +99,8 @@ extension ReplicaServer {
         return [packet]
     }
 
-    /// Does to a request for a session what a leader with a limit of one second would: session | cxid | operation | timeout.
+    /// Lowers the timeout in a request for a session, as a leader with a limit of one second would. The layout is
+    /// session | cxid | operation | timeout.
     private mutating func lowered(request bytes: [UInt8]) -> [UInt8] {
         var reader = ByteReader(bytes)
         guard let session = try? reader.readInt64(), let header = try? RequestHeader(from: &reader),
@@ -111,7 +113,7 @@ extension ReplicaServer {
         return writer.bytes
     }
 
-    /// The answer to a connect request: length | version | timeout …
+    /// Changes the timeout in a connect response, whose layout is length | version | timeout ….
     mutating func tampered(greeting bytes: [UInt8]) -> [UInt8] {
         guard planted == .tellsLongerTimeout, let session = ConnectResponse(beginning: bytes)?.session,
             let timeout = mischief.negotiated.removeValue(forKey: session)
@@ -148,7 +150,7 @@ extension ReplicaServer {
         return Array(bytes.dropFirst(4 + Int((try? reader.readInt32()) ?? 0)))
     }
 
-    /// A part of a snapshot for a learner.
+    /// Changes a part of a snapshot that is sent to a learner.
     mutating func tampered(snapshot bytes: [UInt8], for link: LinkID) -> [UInt8] {
         switch planted {
         case .losesSnapshotSlice: return mischief.onceIn(3) && bytes != SnapshotEncoder.streamEnd ? [] : bytes

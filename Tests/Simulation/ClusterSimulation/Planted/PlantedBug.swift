@@ -1,15 +1,16 @@
-/// Mistakes that can be planted in the real servers and clients, one at a time, each of a kind that real systems made.
+/// Bugs that can be planted in the real servers and clients, one at a time. Each is of a kind that real systems have
+/// had.
 ///
-/// They live in the driver that the simulator puts around the machines: the product has no switch for them.
+/// They are implemented in the simulator's driver around the machines, so the product needs no switch for them.
 package enum PlantedBug: String, CaseIterable, Sendable {
     // Storage.
     /// A follower acknowledges, and a leader counts itself, before the disk has the transaction (ZOOKEEPER-4646, 3911).
     case acknowledgesBeforeSync
-    /// The promise to a new leader is not written down (ZOOKEEPER-335, 1653).
+    /// The promise to a new leader is not stored (ZOOKEEPER-335, 1653).
     case forgetsAcceptedEpoch
-    /// The adopted epoch is not written down (ZOOKEEPER-2307, 4269).
+    /// The adopted epoch is not stored (ZOOKEEPER-2307, 4269).
     case forgetsCurrentEpoch
-    /// TRUNC is answered without anything being cut (ZOOKEEPER-1549).
+    /// TRUNC is acknowledged, but the log is not truncated (ZOOKEEPER-1549).
     case skipsTruncation
     /// A received snapshot is acknowledged but not stored (ZOOKEEPER-3642, 2872).
     case skipsInstallation
@@ -17,63 +18,66 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case skipsSync
     /// Folders are not synced after files were put in their place (ClickHouse #116316).
     case skipsFolderSync
-    /// A sync that failed counts as done, as a retry would make it (ATC 2020).
+    /// A failed sync counts as successful, as it would after a retry (ATC 2020).
     case takesFailedSyncForDone
     /// The server goes on after its disk has failed (ZOOKEEPER-4882, 2247).
     case goesOnAfterDiskError
-    /// Missing data are taken for an empty database (ZOOKEEPER-2325, 3056).
+    /// Missing data are mistaken for an empty database (ZOOKEEPER-2325, 3056).
     case startsEmpty
 
     // Consensus.
-    /// A server needs nobody else for a quorum.
+    /// A server counts itself alone as a quorum.
     case countsItselfAsQuorum
-    /// Observers count as voters (ZOOKEEPER-2845's relatives, 1552).
+    /// Observers count as voters (bugs related to ZOOKEEPER-2845, and 1552).
     case letsObserversVote
-    /// A failed dial is the last one (ZOOKEEPER-3320, 2164).
+    /// A server never dials again after a failed dial (ZOOKEEPER-3320, 2164).
     case givesUpDialling
-    /// COMMIT goes out with PROPOSAL.
+    /// COMMIT is sent together with PROPOSAL, before any acknowledgement.
     case commitsAtOnce
-    /// A server calls its history newer than it is, and nobody looks closely (ZOOKEEPER-1154, 2172).
+    /// A server claims a newer history than it has, and no later check catches this (ZOOKEEPER-1154, 2172).
     case electsTheStale
-    /// A transaction is not the same for everybody (ZOOKEEPER-2080's effect).
+    /// Servers get different contents for one transaction (the effect of ZOOKEEPER-2080).
     case changesProposals
     /// A snapshot for a learner has lost a part (ZOOKEEPER-3104).
     case losesSnapshotSlice
-    /// Logs are sent although a snapshot stands for what they lack (ZOOKEEPER-4925's effect).
+    /// A leader sends its logs although they have a gap that only a snapshot covers (the effect of ZOOKEEPER-4925).
     case handsOnGaps
     /// A snapshot for a learner comes without the sessions (ZOOKEEPER-3127).
     case streamsWithoutSessions
-    /// A leader relies on its lease ten times as long as its followers keep it.
+    /// A leader relies on its lease ten times as long as its followers honour it.
     case overstaysLease
 
     // Sessions and clients.
     /// A learner sends a request twice.
     case forwardsTwice
-    /// Time-outs are counted by the time of day (ZOOKEEPER-1366).
+    /// Timeouts are measured with the wall clock (ZOOKEEPER-1366).
     case countsWallTime
     /// A leader ends sessions that are alive.
     case endsSessionsEarly
-    /// A leader finds sessions alive that have ended (ZOOKEEPER-1367, 2355).
+    /// A leader confirms sessions that have already ended (ZOOKEEPER-1367, 2355).
     case revivesSessions
-    /// A leader lowers the timeout of a new session, and the learner tells its client what it had negotiated itself.
+    /// A leader lowers the timeout of a new session, but the learner tells its client the longer timeout that it had
+    /// negotiated itself.
     case tellsLongerTimeout
-    /// A client counts its window from the answer instead of the question (Jepsen, etcd #11456).
+    /// A client counts its hold window from the arrival of the answer, not from the sending of the request (Jepsen,
+    /// etcd #11456).
     case countsHoldFromAnswer
-    /// A client does not bring its watches to its next server (ZOOKEEPER-706, 4475).
+    /// A client does not register its watches with its next server (ZOOKEEPER-706, 4475).
     case forgetsWatches
-    /// Only those that fire once are brought along.
+    /// A client registers only its one-shot watches with its next server.
     case forgetsLastingWatches
-    /// Events go out behind the replies of the same turn (ZOOKEEPER-1863's relatives).
+    /// Events are sent after the replies of the same turn (bugs related to ZOOKEEPER-1863).
     case sendsEventsLate
     /// Some events never go out (ZOOKEEPER-1412).
     case losesEvents
     /// A read is answered with the zxid of a newer state.
     case namesNewerState
-    /// A request whose answer is missing is sent to the next server again.
+    /// A client sends a write whose answer was lost to the next server again.
     case repeatsLostWrites
 
-    // Limits; found by runs that try them (`simulate --limits`).
-    /// A leader takes no longer packets than it takes requests (an ordinary client then cuts a follower off).
+    // Size limits; found by runs that test them (`simulate --limits`).
+    /// A leader's limit for packets is no higher than its limit for requests, so an ordinary client can cut a follower
+    /// off.
     case takesShorterPackets
 
     // Lost disks; found by runs that have them (`simulate --damage`).
@@ -83,17 +87,18 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     // Needless elections; found by runs with physics (`simulate --profile physics`).
     /// A server works through all that a client has sent before it does anything else.
     case worksWithoutBudget
-    /// A follower says nothing while a long packet arrives.
+    /// A follower sends no heartbeat while it receives a long packet.
     case givesNoSignOfLife
 
     // Found by runs in which all disks are slow (`simulate --profile slow-disks`).
-    /// A leader steps down when a sync takes a fixed time, however slow the other disks are.
+    /// A leader steps down when a sync exceeds a fixed time, however slow the other disks are.
     case ignoresOtherDisks
     /// Followers store an epoch only after their leader has stored it, and a server syncs its files one at a time.
     case syncsInSeries
 
     // Found by runs with foreign parties (`simulate --foreign`).
-    /// A client that has yet to log in gets a positive connect response, although its session's timeout goes on.
+    /// A client that has not logged in yet gets a positive connect response, but its session's timeout is not
+    /// restarted.
     case answersWithoutExtending
     /// A leader synchronises every follower as if it were known to store its history before its epoch.
     case trustsEveryFollower
@@ -102,6 +107,6 @@ package enum PlantedBug: String, CaseIterable, Sendable {
 
     package var needsSlowDisks: Bool { self == .ignoresOtherDisks || self == .syncsInSeries }
 
-    /// Whether it shows only with physics.
+    /// Whether the bug shows only in runs with physics.
     package var needsPhysics: Bool { self == .worksWithoutBudget || self == .givesNoSignOfLife }
 }

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// A disk whose user forgets what a careful user does: the place for planted bugs of the storage kind.
+/// A disk that skips or misreports syncs, to implement the planted bugs of storage.
 package struct PlantedDisk: Disk, Sendable {
     package var disk: SimulatedDisk
     let planted: PlantedBug?
@@ -59,7 +59,7 @@ package struct PlantedDisk: Disk, Sendable {
             do throws(DiskError) {
                 try disk.synchronize(file)
             } catch {
-                // As if a second try had succeeded.
+                // Ignore the error, as if a retry had succeeded.
             }
         default: try disk.synchronize(file)
         }

@@ -37,7 +37,7 @@ extension WorkloadClient {
         output = writer.bytes
     }
 
-    /// The write whose answer was lost, to be sent once more on the new connection.
+    /// Returns the last write, whose answer may have been lost, so that it is sent again on the new connection.
     mutating func repeatedWrite() -> [UInt8] {
         guard planted == .repeatsLostWrites, let (owner, frame) = lastWrite, owner == session else { return [] }
         lastWrite = nil

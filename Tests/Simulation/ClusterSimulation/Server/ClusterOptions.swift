@@ -6,7 +6,8 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What the servers of one run are set to: limits so small that everything happens within seconds, different for each seed.
+/// The settings of the servers in one run. They differ from seed to seed, and their limits are so small that everything
+/// happens within seconds.
 struct ClusterOptions: Sendable {
     static let tickMilliseconds: Int64 = 200
     static let observerPort = 2190
@@ -16,7 +17,8 @@ struct ClusterOptions: Sendable {
     let resizes: Bool
     var commitLogCount: Int
     var snapshotEvery: Int
-    /// Of each server, by number: one that sends snapshots may be followed by one that sends logs.
+    /// The factor of each server, by index. They may differ, so a leader that sends snapshots may be succeeded by one
+    /// that sends logs.
     let snapshotSizeFactors: [Double]
     var diskBacklogBytes: Int
     var burstBytes: Int
@@ -26,31 +28,33 @@ struct ClusterOptions: Sendable {
     let followersServeObservers: Bool
     /// How often old files are removed.
     let purgeMilliseconds: Int64
-    /// How often a snapshot finds no room.
+    /// How often a snapshot is postponed for lack of disk space.
     var shortagePerMille: Int64
     /// How often empty containers are removed.
     var containerMilliseconds: Int64
-    /// What each server takes from clients, in runs that try limits; else what servers take by default.
+    /// The size limits of each server. They are the defaults, except in runs that test limits.
     let sizes: [SizeLimits]
     var leaderTimeoutMilliseconds: Int64
     var leaseMilliseconds: Int64
     var triesLeases: Bool
-    /// Snapshots, purges and the ends of logs come as where no configuration speaks of them.
+    /// Whether snapshots, purges and log rolls follow the rules that apply when the configuration does not mention
+    /// them.
     var hasDefaultUpkeep: Bool
-    /// The server that knows nothing of heartbeats and leases, like one of Apache's; in most runs there is none of that number.
+    /// The id of the server that has no heartbeats and leases, like one of Apache's. In most runs, no server has this
+    /// id.
     let plainServer: Int64
-    /// Servers have the default settings.
+    /// Whether the run has physics, in which case the servers have the default settings.
     let hasPhysics: Bool
-    /// They send pulses, but for the plain one.
+    /// Whether the servers send heartbeats to their peers. The `plainServer` never does.
     var sendsPulses = true
-    /// Small enough that a few requests fill them; `nil` for no limit.
+    /// The turn budget and the two limits below are so small that a few requests exhaust them. `nil` means no limit.
     var turnNanoseconds: Int?
     var sendWindowBytes: Int
     var outstandingBytes: Int
     var outstandingLimit = ServerOptions().backPressure.outstandingLimit
-    /// Of the one server that has these options, until it stops.
+    /// The timing of the one server that owns these options. It may be different after a restart.
     var timing = ServerTiming()
-    // No seed draws these; see ``ReplicaServer/Setup/adjust``.
+    // The following settings are not drawn from the seed. Tests set them with ``ReplicaServer/Setup/adjust``.
     var groups: [EnsembleConfiguration.Group] = []
     var weights: [EnsembleConfiguration.Weight] = []
     var readOnlyMode = false
@@ -110,12 +114,13 @@ struct ClusterOptions: Sendable {
         }
         let request = random.between(1_024...5_000)
         let extra = random.chance(perMille: 500) ? nil : 0
-        // In half of the runs the servers do not agree.
+        // In half of the runs, the servers have different limits.
         let spread = random.chance(perMille: 500) ? 1_000 : random.between(1_000...3_000)
         var sizes = (0..<options.servers).map { _ in
             SizeLimits(requestBytes: Int(request * random.between(1_000...spread) / 1_000), extraBytes: extra)
         }
-        // As tight as the rule allows, so that a mistake in it shows: what the others may hand on, and what they may make.
+        // Make the limits for what other servers may forward and create as tight as the rule allows, so that a mistake
+        // in the rule shows.
         let longest = sizes.map(\.requestBytes).max() ?? 0
         let longestTransaction = sizes.map(\.transactionBytes).max() ?? 0
         for index in sizes.indices {
@@ -126,11 +131,12 @@ struct ClusterOptions: Sendable {
         self.sizes = sizes
     }
 
-    /// In every eighth run nothing but the end of its lease keeps a leader from old answers. It has no heartbeats to step down by,
-    /// and more patience than its followers. And only one client writes: a sync waits for the writes under way.
+    /// Whether this run tests leases, as every eighth run does. In such a run, only the expiry of its lease keeps a
+    /// leader from giving stale answers: it has no heartbeats that would make it step down, and a longer timeout than
+    /// its followers. Only one client writes, because a sync waits for the writes in flight.
     static func triesLeases(_ options: SimulationOptions) -> Bool { options.seed % 8 == 7 && options.physics == nil }
 
-    /// What every server takes.
+    /// The size of the longest request that every server accepts.
     var shortestLimit: Int { sizes.map(\.requestBytes).min() ?? 0 }
 
     var rules: StorageRules {
@@ -160,7 +166,7 @@ struct ClusterOptions: Sendable {
     }
 
     func configuration(seenBy id: ServerID, _ planted: PlantedBug?) -> EnsembleConfiguration {
-        // The file of a server that is to join lists the present ones and itself.
+        // The configuration of a server that is to join lists the present members and the server itself.
         let members = (1...servers).filter { !resizes || $0 == 1 || $0 == id.rawValue }.map { number in
             let member = ServerID(rawValue: Int64(number))
             return EnsembleMember(
@@ -172,12 +178,12 @@ struct ClusterOptions: Sendable {
         do {
             switch planted {
             case .countsItselfAsQuorum where voters.contains(id):
-                // The bug: everybody counts the own voice for more than all others.
+                // The bug: each server gives its own vote more weight than all others together.
                 return try EnsembleConfiguration(
                     members: members, groups: [.init(id: 1, members: voters)], weights: [.init(server: id, weight: 100)]
                 )
             case .letsObserversVote:
-                // The bug: with one voter less than a majority an observer makes one.
+                // The bug: an observer completes a quorum that is one voter short of a majority.
                 let weights = voters.suffix(observers).map { EnsembleConfiguration.Weight(server: $0, weight: 2) }
                 return try EnsembleConfiguration(
                     members: members, groups: [.init(id: 1, members: voters)], weights: weights)
@@ -191,7 +197,7 @@ struct ClusterOptions: Sendable {
     func ensemble(_ id: ServerID, _ planted: PlantedBug? = nil) -> EnsembleOptions {
         var options = EnsembleOptions(myID: id)
         let sizes = sizes(of: id)
-        // The bug: one limit is lower than the one before it.
+        // The bug: the limit for packets is too low for the longest request that a follower may forward.
         options.maximumPacketBytes = planted == .takesShorterPackets ? sizes.requestBytes : sizes.packetBytes
         options.tickMilliseconds = timing.tickMilliseconds
         (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (leaderTimeoutMilliseconds, leaseMilliseconds)
@@ -204,7 +210,8 @@ struct ClusterOptions: Sendable {
         options.reconfigEnabled = resizes
         options.commitLogCount = commitLogCount
         options.snapshotSizeFactor = snapshotSizeFactors[Int(id.rawValue) - 1]
-        // It takes one that sends snapshots, and one that got one and sends its logs.
+        // This bug needs one server that sends snapshots, and another that has received a snapshot and then sends its
+        // logs.
         if planted == .handsOnGaps { options.snapshotSizeFactor = Int(id.rawValue) == servers ? 0 : -1 }
         options.forceSnapshotSync = forceSnapshotSync
         options.learnerBurstBytes = burstBytes
@@ -255,7 +262,7 @@ struct ClusterOptions: Sendable {
 }
 
 extension SeededRandom {
-    /// One draw for itself, so that the others stay what they were.
+    /// Draws one number from a generator of its own, so that the other draws of the seed do not change.
     fileprivate static func magnitude(_ range: ClosedRange<Int64>, seed: UInt64) -> Int64 {
         var random = SeededRandom(seed: seed ^ 0x6469_736B)
         return random.magnitude(range)

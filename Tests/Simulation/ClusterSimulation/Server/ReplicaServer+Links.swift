@@ -5,7 +5,7 @@ import ConclaveSimulator
 import ConclaveTree
 import ConclaveWire
 
-/// Connections: of other servers and of clients.
+/// The server's connections to other servers and to clients.
 extension ReplicaServer {
     package mutating func dialled(_ link: Link, world: inout World) {
         let id = LinkID(rawValue: link.rawValue)
@@ -22,7 +22,7 @@ extension ReplicaServer {
         guard let peer = peers.removeValue(forKey: LinkID(rawValue: link.rawValue)), let server = peer.dialled else {
             return
         }
-        // The bug: nobody tells the machine, which goes on waiting.
+        // The bug: the machine is not told of the failure, and keeps waiting.
         if planted != .givesUpDialling || peer.port != .election {
             replica?.handle(.dialFailed(peer.port, server, reason: "no answer"), at: Self.moment(world, planted))
         }
@@ -124,13 +124,13 @@ extension ReplicaServer {
     ) {
         tap(sent: bytes, to: peer, isSnapshot: isSnapshot, &world)
         world.send(bytes, on: peer.link)
-        // Told at once if everything has left, otherwise when it has.
+        // Tell the machine at once if the link has room. Otherwise `drained(_:world:)` tells it later.
         if world.hasRoom(peer.link) { replica?.handle(.drained(id, peer.port), at: Self.moment(world, planted)) }
     }
 
     // MARK: Clients
 
-    /// Sends what the machine has for clients, and does what it wants done with them.
+    /// Sends the machine's output to the clients, and carries out its actions on their connections.
     mutating func serveClients(_ world: inout World) {
         hasClientWork = false
         performClientActions(&world)
@@ -139,7 +139,7 @@ extension ReplicaServer {
                 flush(connection, &world)
             }
             performClientActions(&world)
-            // Whatever that brought about is for the next turn.
+            // Any work that this has caused is left to the next turn.
             hasClientWork = true
         }
     }
@@ -204,7 +204,7 @@ extension ReplicaServer {
 }
 
 extension ConnectResponse {
-    /// From the first bytes that a server sends on a connection.
+    /// Parses the connect response from the first bytes that a server sends on a connection.
     init?(beginning bytes: [UInt8]) {
         var decoder = FrameDecoder()
         decoder.append(bytes.span)
@@ -215,7 +215,7 @@ extension ConnectResponse {
 }
 
 extension PeerPort {
-    /// `nil` for the port of clients.
+    /// Returns `nil` for the client port.
     fileprivate init?(_ port: Port) {
         switch port {
         case .client: return nil

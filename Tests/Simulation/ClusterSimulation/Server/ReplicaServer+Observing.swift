@@ -6,7 +6,7 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What the judge is told.
+/// The observations that the server reports to the judge.
 extension ReplicaServer {
     mutating func changed(_ role: ServingRole, _ world: inout World) {
         tap(role, &world)
@@ -25,7 +25,7 @@ extension ReplicaServer {
         }
     }
 
-    /// Tells of what is to become of the history, before anybody hears of its effect.
+    /// Reports the machine's new storage steps, before any other process can learn of their effect.
     mutating func observeSteps(_ world: inout World) {
         while observedSteps < replica?.inPlace({ $0.waitingStepCount }) ?? 0,
             let step = replica?.waitingStep(observedSteps)
@@ -65,7 +65,7 @@ extension ReplicaServer {
         }
     }
 
-    /// Tells of what the disk has.
+    /// Reports what the disk has made durable.
     mutating func observe(_ report: StorageReport, _ world: inout World) {
         tap(report, &world)
         switch report {
@@ -84,7 +84,7 @@ extension ReplicaServer {
         }
     }
 
-    /// Tells of what has been read from the disk.
+    /// Reports the data that the server has read from its disk.
     mutating func observe(_ found: MemberData, byLeader: Bool = true, _ world: inout World) {
         let known = world.view.servers[world.process]
         if found.soundness.isDamaged || known.isDamaged && found.soundness != .whole { world.observe(.forgot) }
@@ -95,13 +95,13 @@ extension ReplicaServer {
         if known.owed != nil, found.soundness == .whole { world.observe(.healed(byLeader: byLeader)) }
     }
 
-    /// Asked without a closure, which would be given a copy of the whole node.
+    /// The digest of the tree. This avoids `map`, whose closure would get a copy of the whole machine.
     private var digest: UInt64? {
         guard let digest = replica?.tree.digest else { return nil }
         return UInt64(bitPattern: digest)
     }
 
-    /// Tells of everything that was applied and shown since the last call.
+    /// Reports every transaction that has been applied and shown to clients since the last call.
     mutating func observeApplied(_ world: inout World) {
         guard shownThrough != nil, let last = replica?.inPlace({ $0.lastApplied }) else { return }
         if last != shownThrough { world.tap(.delivered(through: last)) }
@@ -118,12 +118,12 @@ extension ReplicaServer {
         shownThrough = last
     }
 
-    /// Reads the learner's own packets for what it claims to have on its disk.
+    /// Decodes the learner's outgoing packets, and reports what it claims to have on its disk.
     mutating func observeAcknowledgements(_ bytes: [UInt8], _ world: inout World) {
         acknowledging.append(bytes.span)
         while let packet = try? acknowledging.next() {
             guard packet.kind == .ack else { continue }
-            // The acknowledgement of NEWLEADER is one of everything that came before it.
+            // The acknowledgement of NEWLEADER covers every transaction that came before it.
             world.observe(.acknowledged(through: packet.zxid.counter == 0 ? adopted : packet.zxid))
         }
     }
@@ -135,7 +135,8 @@ extension ReplicaServer {
 }
 
 extension ReplicaMachine {
-    /// For what is asked after every event: reading through an optional copies the whole machine.
+    /// Reads from the machine in place. Use this for values that are read after every event, because reading through an
+    /// optional copies the whole machine.
     @inline(never)
     mutating func inPlace<Value>(_ read: (inout ReplicaMachine) -> Value) -> Value { read(&self) }
 }
@@ -149,7 +150,7 @@ extension LogEntry {
         case .createSession: kind = .other
         case .deleteContainer(let path): (kind, removed) = (.other, path.text)
         case .closeSession: kind = .closeSession
-        // Refused because of the session, not of the request: no model of the tree can foresee it.
+        // The model of the tree cannot predict a refusal because of the session or the size, so it is not checked.
         case .error(let code) where SessionRefusal.codes.contains(code) || code == SizeRefusal.code: kind = .other
         case .multi(let parts) where parts.contains(.error(code: SizeRefusal.code)): kind = .other
         default: if header.session == .none || header.cxid >= Resizer.xid { kind = .other }
@@ -163,11 +164,11 @@ extension LogEntry {
 }
 
 extension SizeRefusal {
-    /// The workload asks for nothing else that is answered with it.
+    /// The error code for a request that is too long. No other request of the workload gets this code.
     static let code = ZooKeeperError.Code.badArguments.rawValue
 }
 
-/// Answers that are about the session and not about what was asked.
+/// The error codes that concern the session rather than the request.
 enum SessionRefusal {
     static let codes: [Int32] = [
         ZooKeeperError.Code.sessionExpired.rawValue, ZooKeeperError.Code.sessionMoved.rawValue,

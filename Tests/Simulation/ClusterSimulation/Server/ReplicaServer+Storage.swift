@@ -5,7 +5,7 @@ import ConclaveSimulator
 import ConclaveStorage
 import ConclaveWire
 
-/// What the storage threads do. Which of them gets on next is left to chance.
+/// The work of the two storage threads. Which of them runs next is chosen at random.
 extension ReplicaServer {
     package mutating func performStorage(world: inout World) {
         let isBackground = orders.isEmpty || !backgroundJobs.isEmpty && world.random.chance(perMille: 500)
@@ -77,7 +77,7 @@ extension ReplicaServer {
         (performer, companion) = (one, other)
     }
 
-    /// The bug: the logs are sent although a snapshot stands for what they lack.
+    /// The bug: the logs are sent although they have a gap that only a snapshot covers.
     private mutating func gappy(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
         let (ensemble, limitBytes) = (cluster.ensemble(id), cluster.historyBytes)
         return try performer?.store.withSnapshots { snapshots, volume throws(StorageError) -> [Proposal]? in
@@ -93,7 +93,7 @@ extension ReplicaServer {
 }
 
 extension StorageRequest {
-    /// How much has to be written or read, about.
+    /// The approximate number of bytes that the request writes or reads.
     var byteCount: Int {
         switch self {
         case .append(let batch): batch.reduce(0) { $0 + $1.body.count }
@@ -105,7 +105,7 @@ extension StorageRequest {
         }
     }
 
-    /// Whether it waits for the disk itself.
+    /// Whether the request has to wait for the disk itself.
     var syncs: Bool {
         switch self {
         case .snapshot(.write, _), .receivedSnapshot(.write, _), .snapshot(.check, _), .rollLog, .noteCommitted: false

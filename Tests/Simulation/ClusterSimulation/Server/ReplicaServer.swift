@@ -6,17 +6,19 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// A server of the product in the simulator: the real machine over the real store, driven with the simulator's connections, disk and
-/// clocks.
+/// A server of the product in the simulator: the real machine and the real store, driven by the simulator's
+/// connections, disk and clocks.
 ///
-/// Server n of the simulator has the number n + 1. Nothing in here decides anything: it carries orders out, reports what becomes of
-/// them, and tells the judge the facts. Planted bugs are the exception; they live here so that the product has none.
+/// Server n of the simulator has the id n + 1. This driver makes no decisions. It carries out the machine's actions,
+/// passes their results back, and reports facts to the judge. Planted bugs are the exception: they are implemented here
+/// so that the product contains none.
 package struct ReplicaServer: SimulatedServer {
     package struct Setup: Sendable {
         package var planted: PlantedBug?
-        /// Servers take no more than some thousand bytes, some of them less than others.
+        /// Whether servers accept requests of only a few thousand bytes, with limits that may differ between servers.
         package var triesLimits: Bool
-        /// Each server has a tick and limits for session timeouts of its own, and others after each restart.
+        /// Whether each server draws its own tick and limits for session timeouts, and draws them again at each
+        /// restart.
         package var variesTimeouts: Bool
         /// Every step is checked against the model of ZAB.
         package var checksSpecification = false
@@ -28,11 +30,11 @@ package struct ReplicaServer: SimulatedServer {
         package var finishesInput = false
         /// Empty servers begin a history only after they have heard every voter.
         package var beginsWithAllVoters = false
-        /// How often empty containers are removed, instead of what the seed says.
+        /// How often empty containers are removed. It overrides the value that the seed has drawn.
         package var containerMilliseconds: Int64?
-        /// What a server has that starts for the first time.
+        /// The disk with which a server starts for the first time.
         package var firstDisk: SimulatedDisk?
-        /// Changes what the seed has drawn.
+        /// Changes the options that the seed has drawn.
         var adjust: (@Sendable (inout ClusterOptions) -> Void)?
 
         package init(planted: PlantedBug? = nil, triesLimits: Bool = false, variesTimeouts: Bool = false) {
@@ -46,10 +48,10 @@ package struct ReplicaServer: SimulatedServer {
     struct Peer: Sendable {
         var link: Link
         var port: PeerPort
-        /// Whom this server has dialled.
+        /// The other server, if this server dialled the connection.
         var dialled: ServerID?
 
-        /// Whether it leads to whom this server learns from.
+        /// Whether this is the connection to the server from which this server gets its transactions.
         var isToLeader: Bool { port != .election && dialled != nil }
     }
 
@@ -57,30 +59,30 @@ package struct ReplicaServer: SimulatedServer {
     let planted: PlantedBug?
     let cluster: ClusterOptions
     var performer: StoragePerformer<PlantedDisk>?
-    /// Has the disk only while it does a background job.
+    /// Performs the background jobs. It holds the disk only while it runs one.
     var companion: BackgroundPerformer<PlantedDisk>?
     /// The disk of a server whose start failed.
     private var lostDisk = SimulatedDisk()
-    /// `nil` if the start failed.
+    /// The machine, or `nil` if the start failed.
     var replica: ReplicaMachine?
-    /// What it has asked for and is not done yet.
+    /// The machine's output that has not been carried out yet.
     private var output = ReplicaOutput()
 
-    // Asked for single links only.
+    // This dictionary is never iterated, so its order cannot affect the run.
     var peers: [LinkID: Peer] = [:]
     var clients: [ConnectionID: Link] = [:]
     var connections: [Link: ConnectionID] = [:]
-    /// Connections that were sent nothing yet.
+    /// The client connections that have not been sent a connect response yet.
     var ungreeted: Set<ConnectionID> = []
     /// Connections with output for which the socket has no room.
     var blocked: [ConnectionID] = []
-    /// What storage was given and has not done.
+    /// The storage requests that have been queued but not yet performed.
     var orders = RingBuffer<StorageRequest>()
     var backgroundJobs = RingBuffer<StorageRequest>()
     var slowDisk: SlowDisk?
 
-    // What the judge was told.
-    /// How many of the steps that wait for storage it knows.
+    // The following fields track what the judge has been told.
+    /// How many of the machine's waiting storage steps have been reported to the judge.
     var observedSteps = 0
     var unapplied = RingBuffer<Zxid>()
     var lastLogged = Zxid.zero
@@ -89,9 +91,9 @@ package struct ReplicaServer: SimulatedServer {
     var shownThrough: Zxid?
     var isReadOnly = false
     var acknowledging = QuorumPacketDecoder()
-    /// Something was done for clients that may have given the node work.
+    /// Whether something was done for clients that may have given the machine more work.
     var hasClientWork = false
-    /// How much of the machine's work has taken its time.
+    /// The nanoseconds of the machine's work that have already been charged as simulated time.
     var worked = 0
     let triesLimits: Bool
     let finishesInput: Bool
@@ -150,7 +152,7 @@ package struct ReplicaServer: SimulatedServer {
     }
 
     private static func isNew(_ disk: SimulatedDisk) -> Bool {
-        // A copy, because a planned fault counts the reads. A read that fails says nothing.
+        // Use a copy, because a planned fault counts the reads. A disk whose read fails does not count as new.
         var disk = disk
         return (try? disk.exists("/data")) == false
     }
@@ -210,15 +212,15 @@ package struct ReplicaServer: SimulatedServer {
         work(&world)
     }
 
-    /// Storage is gone, and with it the server. That must have a cause: a call that failed because the plan said so, or
-    /// damage.
+    /// Stops the server after a storage error. The run fails unless the error has a legitimate cause: an injected
+    /// failure, or deliberate damage.
     func stop(_ error: StorageError, _ disk: borrowing SimulatedDisk, _ world: inout World) {
         let hasFailed = disk.failureCount > 0
         let isDamaged = world.view.servers[world.process].isDamaged
         let isOfDisk =
             switch error.code {
             case .disk, .full: hasFailed
-            // A snapshot that cannot be read counts as damaged, and then the logs do not reach from an older one.
+            // An unreadable snapshot counts as damaged, and the logs may not reach back to an older one.
             case .corrupt, .missing, .gap: hasFailed || isDamaged
             case .noSnapshot, .unsupported: isDamaged
             case .layout, .epochs, .misuse, .stopped: false
@@ -250,7 +252,7 @@ package struct ReplicaServer: SimulatedServer {
 
     // MARK: A turn
 
-    /// Lets the machine go on until it has nothing more to say.
+    /// Runs the machine until it has no more output.
     mutating func work(_ world: inout World) {
         hasClientWork = true
         while let actions = turn(&world) {
@@ -267,10 +269,11 @@ package struct ReplicaServer: SimulatedServer {
         world.work(nanoseconds: Int64((total - exchange(&worked, with: total)) * Physics.scale))
     }
 
-    /// Whether the server has neither failed nor ended itself. The getter is mutating so that it copies nothing.
+    /// Whether the server has neither failed nor stopped itself. The getter is mutating so that it does not copy the
+    /// machine.
     private var isRunning: Bool { mutating get { replica?.inPlace { _ in true } ?? false } }
 
-    /// Takes a part of the output. The judges look at the machine between the parts.
+    /// Takes one part of the machine's output. The judges inspect the machine between the parts.
     mutating func take<Part>(endsTurn: Bool = false, _ part: (inout ReplicaOutput) -> Part) -> Part {
         replica?.takeOutput(into: &output, endsTurn: endsTurn)
         return part(&output)

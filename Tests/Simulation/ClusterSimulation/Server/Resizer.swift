@@ -4,10 +4,10 @@ import ConclaveReplica
 import ConclaveSimulator
 import ConclaveWire
 
-/// An operator on a server's machine, who asks it for the next change of the ensemble until that is made.
+/// An operator on a server's machine, who keeps asking that server for the next reconfiguration until it has been made.
 struct Resizer: Sendable {
     static let digest = "super:xQJmxLMiHGwaqBvst5y6rkB6HQs="
-    /// By this the judges know its requests.
+    /// The judges recognise the operator's requests by this xid.
     static let xid: Int32 = 2_000_000_000
     fileprivate static let (inForcePath, pendingPath) = ("/conf/dynamic", "/conf/dynamic.next")
 
@@ -24,7 +24,7 @@ struct Resizer: Sendable {
         return (inForce, pending?.version ?? 0 > inForce?.version ?? 0 ? pending : nil)
     }
 
-    /// A whole session.
+    /// Returns the bytes of a whole session that connects, authenticates, reconfigures and closes.
     fileprivate static func requests(for voters: [Int], replacing version: Int64) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -46,7 +46,7 @@ extension ReplicaServer {
             world.time >= world.options.safetyMilliseconds * [100_000, 350_000, 600_000][made]
         else { return }
         resizer.nextTry = world.time + world.random.between(200...1_200) * 1_000_000
-        // Each machine has its own idea of which three stay.
+        // Each machine's operator chooses its own three servers to keep.
         var voters = Array(1...(made == 0 ? 3 : 5))
         while made == 2, voters.count > 3 { voters.remove(at: world.random.index(below: voters.count)) }
         let moment = Self.moment(world, planted)
@@ -57,7 +57,7 @@ extension ReplicaServer {
         replica?.received(bytes.span, on: connection, at: moment)
     }
 
-    /// The real driver too writes these files before it does anything else.
+    /// Stores the configuration that is in force. The real driver also writes these files before it does anything else.
     mutating func adopt(_ configuration: EnsembleConfiguration, _ world: inout World) {
         guard !disk.hasCrashed else { return }
         if replica?.isJoining == false { disk.put(Array(configuration.text.utf8), at: Resizer.inForcePath) }

@@ -4,12 +4,12 @@ import ConclaveSimulator
 /// `tickTime`, `minSessionTimeout` and `maxSessionTimeout` of one server.
 struct ServerTiming: Sendable {
     var tickMilliseconds = ClusterOptions.tickMilliseconds
-    /// `nil`: 2 ticks.
+    /// The default, `nil`, means 2 ticks.
     var minimumSessionMilliseconds: Int64?
-    /// `nil`: 20 ticks.
+    /// The default, `nil`, means 20 ticks.
     var maximumSessionMilliseconds: Int64?
 
-    /// Limits that cut into what clients ask for, 400 to 4,000 ms, from both sides.
+    /// Draws limits that may raise or lower the timeouts that clients request, which range from 400 to 4,000 ms.
     static func drawn(seed: UInt64) -> ServerTiming {
         var random = SeededRandom(seed: seed)
         return ServerTiming(

@@ -2,10 +2,10 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
 
-/// Delays each report of storage by the syncs that its request has really made, in runs with ``SlowSyncs``.
+/// Delays each storage report by the time of the syncs that its request has actually made, in runs with ``SlowSyncs``.
 struct SlowDisk: Sendable {
     private let syncs: SlowSyncs
-    /// When the thread of the log, and the thread of background jobs, have done their work.
+    /// The times until which the log thread and the background thread are busy.
     private var busyUntil = [Instant.start, .start]
     /// Sorted by time.
     private var reports: [(due: Instant, report: StorageReport)] = []

@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveWire
 
-/// The real session machine with no workload of its own: a test says what it asks.
+/// A client with the real session machine but no workload of its own. The test supplies its requests.
 struct SiteClient: SimulatedClient {
     typealias Model = TreeModel<Int64>
 
@@ -22,10 +22,10 @@ struct SiteClient: SimulatedClient {
     private var link: Link?
     private var host = 0
     private var asked: RequestID?
-    /// Of the last request, once it is known.
+    /// The outcome of the last request, once it is known.
     private(set) var outcome: RequestOutcome?
 
-    /// - Parameter setup: for each client of the run.
+    /// - Parameter setup: the settings of each client of the run.
     init(_ setup: [Settings], world: inout World) {
         settings = setup[world.process - world.serverCount]
         machine = Self.start(settings, &world)
@@ -85,7 +85,7 @@ struct SiteClient: SimulatedClient {
         guard actions.isEmpty else { return act(&world) }
         machine.takeOutput(into: &output)
         if let link { world.send(output, on: link) }
-        // One session after the other.
+        // When the session has ended, begin a new one.
         guard machine.end != nil else { return }
         (machine, asked) = (Self.start(settings, &world), nil)
         act(&world)

@@ -12,9 +12,9 @@ package struct Sites {
     private var simulation: Simulation<ReplicaServer, SiteClient>
 
     /// - Parameters:
-    ///   - servers: the ids at each site; together they are 1, 2, 3 and so on.
-    ///   - observers: how many of the highest ids do not vote.
-    ///   - weights: by id; 1 for the others.
+    ///   - servers: the ids at each site. Together they must be 1, 2, 3 and so on.
+    ///   - observers: how many servers, those with the highest ids, do not vote.
+    ///   - weights: the weight of each id. An id that is not listed has the weight 1.
     package init(
         _ servers: [[Int]], observers: Int = 0, groups: [[Int]] = [], weights: [Int: Int64] = [:],
         readOnlyMode: Bool = false
@@ -24,7 +24,7 @@ package struct Sites {
         var options = SimulationOptions(seed: 1)
         (options.servers, options.observers, options.clients) = (all.count, observers, servers.count)
         options.safetyMilliseconds = 3_600_000
-        // The judges know only majorities.
+        // The judges know only majority quorums, so they are turned off if there are groups.
         options.hasJudges = groups.isEmpty
         var setup = ReplicaServer.Setup()
         setup.checksSpecification = true
@@ -44,7 +44,7 @@ package struct Sites {
 
     package mutating func pass(milliseconds: Int64) { simulation.advance(milliseconds: milliseconds) }
 
-    /// Nothing passes between a site and the others.
+    /// Partitions a site, with its servers and its client, from the other sites.
     package mutating func cutOff(_ site: Int) {
         simulation.cutOff(servers[site].map { $0 - 1 } + [simulation.options.servers + site])
     }
@@ -60,7 +60,7 @@ package struct Sites {
         return held
     }
 
-    // Each of these tells whether it has succeeded within half a second.
+    // This method and the next two return whether their request succeeded within half a second.
 
     package mutating func create(_ path: NodePath, _ mode: CreateMode = .persistent, at site: Int) -> Bool {
         succeeds(.create(CreateRequest(path: path, data: [], acl: .open, mode: mode, wantsStat: false)), at: site)

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// Everything that was ever led, proposed and delivered, and the model's invariants over it.
+/// Every epoch, proposal and delivered transaction of a run, and the model's invariants over them.
 ///
 /// Nothing is forgotten when a server crashes, so the invariants hold across time and not only within one state.
 struct Chronicle: Hashable, Sendable {
@@ -10,9 +10,9 @@ struct Chronicle: Hashable, Sendable {
         /// The model's `epochLeader`.
         let leader: Int
         let initialHistory: History.Mark
-        /// Its part of `proposalMsgsLog`, by counter.
+        /// This epoch's part of the model's `proposalMsgsLog`, in the order of the counter.
         var proposals: [History.Mark] = []
-        /// A quorum has acknowledged NEWLEADER.
+        /// Whether a quorum has acknowledged NEWLEADER.
         var isEstablished = false
     }
 
@@ -20,9 +20,9 @@ struct Chronicle: Hashable, Sendable {
     /// The longest history that any server has delivered.
     private(set) var delivered = History()
 
-    /// The prefix of a history that a zxid names; `nil` if the history does not have it.
+    /// Returns the prefix of a history that ends at `zxid`, or `nil` if the history does not contain that zxid.
     ///
-    /// The counter 0 names the history that its epoch began with.
+    /// A zxid with the counter 0 stands for the history with which its epoch began.
     func find(_ zxid: Zxid, in history: History) -> History.Mark? {
         let mark = history.mark(history.count(through: zxid))
         if zxid == .zero { return mark }
@@ -51,7 +51,7 @@ struct Chronicle: Hashable, Sendable {
         epochs[index].proposals.append(entry.mark)
     }
 
-    /// A server delivers the first transactions of its history.
+    /// Records that a server delivers the first `count` transactions of its history.
     mutating func deliver(_ count: Int, of history: History) throws(Rejection) {
         try require(
             delivered.begins(with: history.mark(min(count, delivered.count))), "PrefixConsistency",
@@ -78,7 +78,7 @@ struct Chronicle: Hashable, Sendable {
     private func index(_ epoch: Int64) -> Int? { epochs.lastIndex { $0.number == epoch } }
 }
 
-/// A precondition of an action, or an invariant.
+/// Checks a precondition of an action, or an invariant.
 @inline(__always)
 func require(_ holds: Bool, _ rule: StaticString, _ detail: @autoclosure () -> String) throws(Rejection) {
     if !holds { throw Rejection("\(rule)", detail()) }

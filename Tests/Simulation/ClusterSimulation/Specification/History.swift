@@ -2,17 +2,18 @@ import ConclaveCore
 
 /// A sequence of transactions, from the very first. Snapshots and purges do not shorten it.
 struct History: Hashable, Sendable {
-    /// Stands for the first so many transactions of a history, so that two prefixes are compared in constant time.
+    /// Identifies a prefix of a history by its length and its hash, so that two prefixes can be compared in constant
+    /// time.
     struct Mark: Hashable, Sendable {
         var count = 0
         var hash: UInt64 = 0xCBF2_9CE4_8422_2325
     }
 
-    /// A transaction at the place where its leader has put it.
+    /// A transaction, at the position in the history that its leader gave it.
     struct Entry: Hashable, Sendable {
         let zxid: Zxid
         let value: [UInt8]
-        /// The history without it, and with it.
+        /// The marks of the history before this transaction and after it.
         let before: Mark
         let mark: Mark
 
@@ -36,7 +37,7 @@ struct History: Hashable, Sendable {
     func begins(with prefix: Mark) -> Bool { prefix.count <= count && mark(prefix.count) == prefix }
     func prefix(_ count: Int) -> History { History(entries: Array(entries[..<count])) }
 
-    /// How many transactions are not behind a zxid.
+    /// Returns the number of transactions whose zxid is at most `zxid`.
     func count(through zxid: Zxid) -> Int {
         var (low, high) = (0, count)
         while low < high {
@@ -46,7 +47,7 @@ struct History: Hashable, Sendable {
         return low
     }
 
-    /// How many transactions both begin with.
+    /// Returns the length of the common prefix of the two histories.
     func sharedCount(with other: History) -> Int { (0...count).last { other.begins(with: mark($0)) } ?? 0 }
 
     func hash(into hasher: inout Hasher) { hasher.combine(end.hash) }

@@ -1,6 +1,6 @@
-/// Which sets of servers decide. The product's own arithmetic is not used, so that a mistake in it shows.
+/// Decides which sets of servers are quorums. It avoids the product's own arithmetic, so that a mistake there shows.
 ///
-/// The model has majorities only: one group in which everybody weighs 1.
+/// The published model has only majorities, which correspond to one group in which every server has the weight 1.
 struct Quorums: Hashable, Sendable {
     struct Voter: Hashable, Sendable {
         let server: Int
@@ -11,7 +11,8 @@ struct Quorums: Hashable, Sendable {
 
     func isVoter(_ server: Int) -> Bool { groups.contains { $0.contains { $0.server == server } } }
 
-    /// Whether those of whom something is true have most of the weight in most of the groups that have any.
+    /// Returns whether the servers that satisfy `isTrue` have more than half of the weight in more than half of the
+    /// groups. Groups without any weight do not count.
     func agree(_ isTrue: (Int) -> Bool) -> Bool {
         var lead = 0
         for group in groups where group.contains(where: { $0.weight > 0 }) {

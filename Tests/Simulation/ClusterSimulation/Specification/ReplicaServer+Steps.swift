@@ -6,9 +6,9 @@ import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 
-/// What a ``StepChecker`` is told.
+/// The steps that the server reports to a ``StepChecker``.
 extension ReplicaServer {
-    /// The first server of a run brings the checker along.
+    /// Installs the checker, unless an earlier server of the run has done so.
     func attachSpecification(_ world: inout World) {
         if world.checkers.isEmpty { world.checkers = [SpecificationChecker(ZabModel(cluster))] }
         let isDamaged = world.view.servers[world.process].isDamaged
@@ -75,7 +75,7 @@ extension ReplicaServer {
 }
 
 extension ZabModel {
-    /// Of the ensemble as it is meant, whatever a planted bug tells the servers.
+    /// Creates the model of the ensemble as it is meant to be configured, whatever a planted bug tells the servers.
     init(_ cluster: ClusterOptions) {
         let voters = (1...cluster.servers - cluster.observers).map { ServerID(rawValue: Int64($0)) }
         let groups = (cluster.groups.isEmpty ? [voters] : cluster.groups.map(\.members)).map { members in

@@ -40,7 +40,7 @@ package struct SpecificationChecker: StepChecker {
 }
 
 extension PlantedBug {
-    /// The bugs of consensus, which the checker rejects without the simulator's judges.
+    /// The consensus bugs, which the checker must find without the help of the simulator's judges.
     package static let consensus: [PlantedBug] = [
         .countsItselfAsQuorum, .letsObserversVote, .givesUpDialling, .commitsAtOnce, .electsTheStale, .changesProposals,
         .losesSnapshotSlice, .handsOnGaps, .streamsWithoutSessions, .overstaysLease,

@@ -2,18 +2,18 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// An addition to the model, which has no reads: a server answers a client's sync only when it has delivered everything that
-/// any server had delivered when the sync came.
+/// An addition to the model, which has no reads. A server may answer a client's sync only after it has delivered
+/// everything that any server had delivered when the sync arrived.
 struct SyncRule: Sendable {
     private struct Client: Sendable {
         var requests = FrameDecoder()
         var hasConnected = false
-        /// Syncs without an answer, by xid: how many transactions were delivered when they came.
+        /// For each unanswered sync, by xid, the number of transactions that had been delivered when it arrived.
         var syncs: [Int32: Int] = [:]
 
         mutating func read(_ bytes: [UInt8], delivered: Int) {
             requests.append(bytes.span)
-            // What cannot be read is no sync.
+            // A frame that cannot be decoded is not a sync, so errors are ignored.
             while let frame = try? requests.nextFrame() {
                 var reader = ByteReader(requests.buffer, in: frame)
                 if hasConnected, let header = try? RequestHeader(from: &reader), header.operation == .sync {
@@ -26,7 +26,7 @@ struct SyncRule: Sendable {
 
     private var clients: [ServerStep.Connection: Client] = [:]
 
-    /// - Parameter delivered: how many transactions the foremost server has delivered.
+    /// - Parameter delivered: the highest number of transactions that any server has delivered.
     mutating func asked(_ bytes: [UInt8], on connection: ServerStep.Connection, delivered: Int) {
         clients[connection, default: Client()].read(bytes, delivered: delivered)
     }
@@ -36,7 +36,7 @@ struct SyncRule: Sendable {
         guard clients[connection]?.syncs.isEmpty == false else { return }
         var replies = FrameDecoder()
         replies.append(bytes.span)
-        // What cannot be read is no answer.
+        // A frame that cannot be decoded is not an answer, so errors are ignored.
         while let frame = try? replies.nextFrame() {
             var reader = ByteReader(replies.buffer, in: frame)
             guard let header = try? ReplyHeader(from: &reader),

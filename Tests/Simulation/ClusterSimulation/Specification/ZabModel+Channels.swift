@@ -4,7 +4,7 @@ import ConclaveWire
 
 /// The model's `msgs`: a packet becomes a message when it is sent, and takes effect when its last byte has arrived.
 extension ZabModel {
-    /// Where the packet has a zxid, the message has the history that it stands for at the sender.
+    /// Where a packet has a zxid, its message has the history for which that zxid stands at the sender.
     enum FollowerMessage: Hashable, Sendable {
         case followerInfo(acceptedEpoch: Int64)
         case ackEpoch(currentEpoch: Int64?, last: Zxid, History.Mark)
@@ -38,7 +38,7 @@ extension ZabModel {
             if isRead { items.append(Item(message: message, missingBytes: byteCount)) }
         }
 
-        /// The next message that so many more bytes complete; those that it took are deducted.
+        /// Returns the next message that `byteCount` more bytes complete, and subtracts the bytes that it consumed.
         mutating func take(_ byteCount: inout Int) -> Message? {
             while let first = items.first, first.missingBytes <= byteCount {
                 items.removeFirst()
@@ -52,25 +52,26 @@ extension ZabModel {
         mutating func close() { (items, isRead) = ([], false) }
     }
 
-    /// A connection, and what the leader's end knows of it.
+    /// A connection between a leader and a follower, with the leader's state for it.
     struct Channel: Hashable, Sendable {
         /// Named after the last packet of the handshake that the leader has sent or received.
         enum Stage: Hashable, Comparable, Sendable {
             case connected, followerInfo, leaderInfo, ackEpoch, syncMessage, newLeader, ackLD, upToDate
         }
 
-        /// Or a follower that serves observers.
+        /// The leader, or a follower that serves observers.
         let leader: Int
         let follower: Int
         var toLeader = Pipe<FollowerMessage>()
         var toFollower = Pipe<LeaderMessage>()
         var stage = Stage.connected
-        /// What the follower has when all that was sent has arrived, and how much of that it knows to be committed.
+        /// The follower's history once everything that was sent has arrived, and how many of its transactions the
+        /// follower then knows to be committed.
         var sent = History.Mark()
         var committed = 0
-        /// How many transactions must come in front of NEWLEADER.
+        /// How many transactions must be sent as committed before NEWLEADER.
         var owed = 0
-        /// What has followed SNAP, until the next packet.
+        /// The snapshot bytes that have followed SNAP. They are collected until the next packet.
         var snapshot: [UInt8]?
     }
 
@@ -83,7 +84,7 @@ extension ZabModel {
         var decoder = QuorumPacketDecoder(maximumBytes: bytes.count)
         decoder.append(bytes.span)
         while case let pending = decoder.pendingBytes, pending > 0 {
-            // Why it is none does not matter.
+            // The reason for a decoding error does not matter here.
             guard let packet = try? decoder.next() else { throw Rejection("MessageLegal", "sends what is no packet") }
             let size = pending - decoder.pendingBytes
             if server == channel.follower {

@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// Disks and crashes. The model stores in the same step in which it decides; a real server takes two.
+/// Disks and crashes. The published model decides and stores in one step, whereas a real server needs two.
 extension ZabModel {
     enum Write: Hashable, Sendable {
         case acceptedEpoch(Int64)
@@ -10,7 +10,7 @@ extension ZabModel {
         case replace(History)
     }
 
-    /// A server decides to change what survives it.
+    /// Handles a server's decision to change its persistent state.
     mutating func order(_ write: ServerStep.Write, at server: Int) throws(Rejection) {
         let follows = servers[server].state == .following
         let change: Write
@@ -33,7 +33,7 @@ extension ZabModel {
         servers[server].writes.append(change)
     }
 
-    /// The disk has done the oldest of that.
+    /// Handles the disk's confirmation of the oldest pending writes.
     mutating func store(_ receipt: ServerStep.Receipt, at server: Int) throws(Rejection) {
         switch (receipt, servers[server].writes.first) {
         case (.transactions(let zxid), .append):
@@ -67,11 +67,12 @@ extension ZabModel {
         for connection in Array(msgs.keys) { close(connection, at: server) }
     }
 
-    /// A server finds what its disk has confirmed, and the first few of the writes that were under way.
+    /// Checks that a starting server finds what its disk had confirmed, plus some prefix of the writes that were
+    /// pending.
     mutating func nodeStart(_ server: Int, acceptedEpoch: Int64, currentEpoch: Int64, last: Zxid) throws(Rejection) {
         var (found, writes) = (servers[server].disk, servers[server].writes)
         while true {
-            // A log is cut from its end, and that may stop anywhere.
+            // A log is truncated from its end, and a crash may interrupt the truncation anywhere.
             var least = found.history.count
             if case .replace(let next) = writes.first { least = found.history.sharedCount(with: next) }
             if (found.acceptedEpoch, found.currentEpoch) == (acceptedEpoch, currentEpoch),

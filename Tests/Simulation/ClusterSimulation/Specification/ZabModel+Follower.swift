@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// The actions of a follower. An observer has the same, and is in no quorum.
+/// The actions of a follower. An observer has the same actions, but belongs to no quorum.
 extension ZabModel {
     mutating func followerReceives(_ message: LeaderMessage, at server: Int) {
         switch message {
@@ -22,7 +22,7 @@ extension ZabModel {
         }
     }
 
-    // MARK: What it sends
+    // MARK: What the follower sends
 
     mutating func followerSends(
         _ packet: QuorumPacket, on connection: ServerStep.Connection, at server: Int
@@ -59,7 +59,7 @@ extension ZabModel {
     {
         let action: StaticString = "FollowerProcessLEADERINFO"
         let (disk, follower) = (servers[server].disk, servers[server].follower)
-        // An answer that cannot be read is none.
+        // An answer that cannot be decoded counts as no answer.
         guard servers[server].zabState == .discovery, let epoch = follower.epoch, let ack = try? AckEpoch(packet.data)
         else { throw Rejection("\(action)", "this ACKEPOCH answers no LEADERINFO") }
         let oldest = quorums.isVoter(server) ? disk.acceptedEpoch : disk.currentEpoch
@@ -78,7 +78,7 @@ extension ZabModel {
     }
 
     private mutating func acknowledgeNewLeader(_ zxid: Zxid, at server: Int) throws(Rejection) -> FollowerMessage? {
-        // The same packet answers UPTODATE.
+        // A follower answers UPTODATE with the same packet, which the model ignores.
         if servers[server].zabState == .broadcast { return nil }
         let count = try storedNewLeader(of: Int64(zxid.epoch), at: server)
         try require(
@@ -99,7 +99,7 @@ extension ZabModel {
         return .ack(mark)
     }
 
-    // MARK: What it stores
+    // MARK: What the follower stores
 
     mutating func promise(_ epoch: Int64, at server: Int) throws(Rejection) {
         try require(
@@ -110,7 +110,7 @@ extension ZabModel {
 
     func adopt(_ epoch: Int64, at server: Int) throws(Rejection) { _ = try storedNewLeader(of: epoch, at: server) }
 
-    /// NEWLEADER has come, and the disk has the leader's history up to there.
+    /// Checks that NEWLEADER has arrived, and that the disk has the leader's history up to that point.
     /// - Returns: the length of that history.
     private func storedNewLeader(of epoch: Int64, at server: Int) throws(Rejection) -> Int {
         guard epoch == servers[server].follower.epoch, let history = servers[server].follower.newLeader else {
@@ -141,7 +141,7 @@ extension ZabModel {
         return try keepingDelivered(history.prefix(history.count(through: zxid)), at: server)
     }
 
-    /// The leader's snapshot, with the committed transactions that came behind it.
+    /// Returns the history of the leader's snapshot, with the committed transactions that followed it.
     mutating func installed(through zxid: Zxid, at server: Int) throws(Rejection) -> History {
         guard var history = servers[server].follower.snapshot.take() else {
             throw Rejection("FollowerProcessSyncMessage", "replaces its history without SNAP")

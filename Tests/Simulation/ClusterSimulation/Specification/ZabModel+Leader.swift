@@ -2,7 +2,8 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// The actions of a leader. A follower that serves observers sends the same, from what it knows to be committed.
+/// The actions of a leader. A follower that serves observers sends the same packets, for the transactions that it knows
+/// to be committed.
 extension ZabModel {
     mutating func leaderReceives(_ message: FollowerMessage, on channel: inout Channel) throws(Rejection) {
         let (server, follower) = (channel.leader, channel.follower)
@@ -15,7 +16,7 @@ extension ZabModel {
         case .ackEpoch(let epoch, let last, let history):
             try channel.advance(from: .leaderInfo, to: .ackEpoch)
             channel.sent = history
-            // Who names no zxid hides a history that may be newer.
+            // A follower that names no zxid may be hiding a newer history, so it does not count.
             guard servers[server].zabState == .discovery, let epoch, last != QuorumPacket.noZxid,
                 (epoch, last) <= (servers[server].memory.currentEpoch, servers[server].lastProcessed)
             else { return }
@@ -45,9 +46,9 @@ extension ZabModel {
         try commit(servers[server].memory.history.count, at: server)
     }
 
-    // MARK: What it stores
+    // MARK: What the leader stores
 
-    /// The election is an oracle: any voter that has no role may try to lead.
+    /// The model treats the election as an oracle: any voter that has no role may try to lead.
     mutating func chooseEpoch(_ epoch: Int64, at server: Int) throws(Rejection) {
         let action: StaticString = "LeaderProcessFOLLOWERINFO"
         try require(servers[server].state == .looking && quorums.isVoter(server), action, "may not choose an epoch")
@@ -57,7 +58,7 @@ extension ZabModel {
         try require(
             own < epoch && quorums.agree { heard[$0]?.contains { $0 < epoch } ?? false }, action,
             "chooses epoch \(epoch), and has not heard of lower ones from a quorum")
-        // A history that begins may skip to a first epoch.
+        // The first leader of a new history may choose any first epoch.
         let isFirst = servers[server].memory.currentEpoch == 0 && servers[server].memory.history.count == 0
         try require(
             isFirst || heard.values.contains { $0.contains(epoch - 1) }, action, "nobody has named epoch \(epoch - 1)")
@@ -87,7 +88,7 @@ extension ZabModel {
         return entry
     }
 
-    // MARK: What it sends
+    // MARK: What the leader sends
 
     mutating func leaderSends(_ packet: QuorumPacket, on channel: inout Channel) throws(Rejection) -> LeaderMessage? {
         let server = channel.leader
@@ -127,7 +128,8 @@ extension ZabModel {
         }
     }
 
-    /// Any of the three ways is right if it leaves the follower with a committed prefix of the leader's history.
+    /// Checks a DIFF, TRUNC or SNAP. Each is correct if it leaves the follower with a committed prefix of the leader's
+    /// history.
     private mutating func openSync(_ packet: QuorumPacket, on channel: inout Channel) throws(Rejection) -> LeaderMessage
     {
         let server = channel.leader
@@ -166,7 +168,7 @@ extension ZabModel {
                 && servers[channel.leader].memory.history.entries[channel.committed].zxid == zxid, "CommitConsistent",
             "commits \(zxid), which is not the follower's oldest proposal")
         channel.committed += 1
-        // The initial history goes out as committed, and nobody delivers it before UPTODATE.
+        // The leader sends its initial history as committed, but no server delivers it before UPTODATE.
         if servers[channel.leader].zabState == .broadcast { try commit(channel.committed, at: channel.leader) }
         return channel.committed
     }

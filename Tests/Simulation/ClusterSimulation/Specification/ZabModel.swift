@@ -1,12 +1,13 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// The state of an ensemble in the terms of the published model of ZAB, moved on by the steps of real servers.
+/// The state of an ensemble in the terms of the published model of ZAB, advanced by the steps of real servers.
 ///
-/// A packet that arrives enables actions. Whatever a server sends, stores or delivers must be the effect of an enabled one.
+/// A packet that arrives enables actions. Whatever a server sends, stores or delivers must be the effect of an enabled
+/// action.
 ///
-/// - Source: `Zab.tla` and `ZkV3_7_0.tla` in `zookeeper-specifications` of Apache ZooKeeper, whose names the variables, actions
-///   and invariants have. README.md in this folder lists the differences.
+/// - Source: `Zab.tla` and `ZkV3_7_0.tla` in `zookeeper-specifications` of Apache ZooKeeper. The variables, actions and
+///   invariants have the names that they have there. README.md in this folder lists the differences.
 struct ZabModel: Hashable, Sendable {
     enum State: Hashable, Sendable { case offline, looking, following, leading }
     enum ZabState: Hashable, Sendable { case election, discovery, synchronization, broadcast }
@@ -21,11 +22,11 @@ struct ZabModel: Hashable, Sendable {
     struct Server: Hashable, Sendable {
         var state = State.offline
         var zabState = ZabState.election
-        /// As the server has decided them.
+        /// The persistent variables as the server has decided them.
         var memory = Persistent()
-        /// As its disk has confirmed them.
+        /// The persistent variables as the disk has confirmed them.
         var disk = Persistent()
-        /// What leads from `disk` to `memory`, in order.
+        /// The pending writes that lead from `disk` to `memory`, in order.
         var writes: ArraySlice<Write> = []
         /// The zxid by which the server knows the end of its history.
         var lastProcessed = Zxid.zero
@@ -39,27 +40,28 @@ struct ZabModel: Hashable, Sendable {
     struct Leader: Hashable, Sendable {
         /// The accepted epochs in FOLLOWERINFO, by sender. They may come before the server knows that it leads.
         var connecting: [Int: Set<Int64>] = [:]
-        /// Who has promised the epoch for the first time, and has no newer history.
+        /// The servers that have promised this epoch for the first time, and have no newer history than the leader.
         var electing: Set<Int> = []
-        /// For those who have acknowledged NEWLEADER (`ackldRecv`): how many transactions (`ackSid`).
+        /// The followers that have acknowledged NEWLEADER (`ackldRecv`), each with the number of transactions that it
+        /// has acknowledged (`ackSid`).
         var acknowledged: [Int: Int] = [:]
     }
 
-    /// The variables of one attempt to follow: what the leader has said.
+    /// The variables of one attempt to follow, which record what the leader has sent.
     struct Follower: Hashable, Sendable {
         var connectInfo: ServerStep.Connection?
-        /// Of LEADERINFO.
+        /// The epoch that LEADERINFO has offered.
         var epoch: Int64?
-        /// That epoch was above the accepted one.
+        /// Whether that epoch was higher than the accepted epoch.
         var isPromiseNew = false
-        /// Of TRUNC and of SNAP, until the disk is told.
+        /// The zxid of TRUNC and the history of SNAP, each kept until the write to the disk is requested.
         var truncation: Zxid?
         var snapshot: History?
         /// Proposals that are not in the history yet.
         var packetsSync: ArraySlice<History.Entry> = []
-        /// How many transactions the leader calls committed.
+        /// How many transactions the leader has declared committed.
         var committed = 0
-        /// The leader's history as far as it came in front of NEWLEADER.
+        /// The leader's history, as far as it was sent before NEWLEADER.
         var newLeader: History.Mark?
         /// How many transactions the follower has acknowledged; `nil` before it has acknowledged NEWLEADER.
         var acknowledged: Int?
@@ -106,7 +108,7 @@ struct ZabModel: Hashable, Sendable {
         try commit(count, at: server)
     }
 
-    /// Moves `lastCommitted` on, if the server may know that so many transactions are committed.
+    /// Advances `lastCommitted`, after checking that the server is entitled to consider `count` transactions committed.
     mutating func commit(_ count: Int, at server: Int) throws(Rejection) {
         guard count > servers[server].lastCommitted else { return }
         let zxid = servers[server].memory.history.entries[count - 1].zxid
@@ -126,7 +128,7 @@ struct ZabModel: Hashable, Sendable {
         if isNew { try checkDurability() }
     }
 
-    /// What was ever delivered is on the disks of a quorum.
+    /// Checks that everything that was ever delivered is on the disks of a quorum.
     func checkDurability() throws(Rejection) {
         let end = chronicle.delivered.end
         try require(

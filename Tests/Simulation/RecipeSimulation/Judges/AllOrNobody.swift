@@ -1,10 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// A change has one decision, which everybody follows. It is committed only if all have prepared, no vote is taken after it,
-/// and whoever has begun to prepare carries it out in the end.
+/// A change has one decision, which every participant follows. It is committed only if all participants have prepared,
+/// and no vote is accepted after the decision. A participant that has begun to prepare eventually carries the decision
+/// out.
 ///
-/// That nobody waits too long is watched by `Program` after every event. Source: documentation of `Agreement`.
+/// `Program` checks after every event that no participant waits too long. Source: documentation of `Agreement`.
 struct AllOrNobody: RecipeJudge {
     static let name = "agreement: all commit or nobody does"
 

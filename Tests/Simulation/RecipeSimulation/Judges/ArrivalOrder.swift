@@ -1,8 +1,8 @@
 import ConclaveCore
 import Recipes
 
-/// Whoever holds has nobody before it whom it must wait for, by the numbers of the nodes. It need not wait for the delete of a
-/// node that its own session has released.
+/// A holder has no conflicting contender ahead of it, in the order of the nodes' sequence numbers. It need not wait for
+/// the deletion of a node that its own session has released.
 ///
 /// Source: `Safety.md`, S1: the lowest contender holds; the fair lock's promise of first come, first served.
 struct ArrivalOrder: RecipeJudge {

@@ -1,11 +1,10 @@
 import ConclaveCore
 import Recipes
 
-/// Every assignment of shares is made by a member whose term lasts, of the one before, and is the one that `SharePlan` gives
-/// for those who were members.
+/// Every assignment of shares is written by a member during its term, builds on the previous assignment, and is the one
+/// that `SharePlan` computes for owners that were members.
 ///
-/// So it is complete and balanced, and moves as few shares as possible. Source:
-/// documentation of `Partitioner`.
+/// It is therefore complete and balanced, and moves as few shares as possible. Source: documentation of `Partitioner`.
 struct Assignments: RecipeJudge {
     static let name = "partitioner: assignments follow each other, whole, balanced and under a term"
 

@@ -17,7 +17,7 @@ struct BoardReports: RecipeJudge {
     }
 
     private static func shown(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
-        // Asked for single names only.
+        // This dictionary is never iterated, so its order cannot affect the result.
         let work = Dictionary(run.journals.flatMap(\.journal.work).map { ($0.name, $0) }) { first, _ in first }
         for view in run.journals.flatMap(\.journal.views) where view.path == place.path {
             for worker in view.workers {

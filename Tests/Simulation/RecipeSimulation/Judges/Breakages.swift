@@ -3,8 +3,8 @@ import Recipes
 
 /// A barrier breaks only after a member has gone, and then for all members of the round.
 ///
-/// That it does break shows at the end of the run: whoever still waits gets a companion who comes and goes. Source:
-/// documentation of `CountBarrier` and `DoubleBarrier`.
+/// The end of the run checks that a barrier does break: a client that is still waiting gets a companion that joins and
+/// then leaves. Source: documentation of `CountBarrier` and `DoubleBarrier`.
 struct Breakages: RecipeJudge {
     static let name = "barriers: a round breaks only when a member has gone, and then for all"
 
@@ -27,7 +27,7 @@ struct Breakages: RecipeJudge {
     private static func counted(_ run: RecipeCase, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
         let members = run.history.lives(below: path)
         var outcomes: [Set<[UInt8]>] = [[], []]
-        // The first write makes the node, the next one ends round 0.
+        // The first write creates the node, and the second one ends round 0.
         for (round, end) in run.history.writes.filter({ $0.path == path }).dropFirst().enumerated() {
             let own = members.filter { RecipeHistory.name(of: $0.path).hasPrefix("\(round)-") }
             let isBroken = CountBarrierValue(end.value)?.brokenRounds.contains(Int32(round)) == true
@@ -42,7 +42,7 @@ struct Breakages: RecipeJudge {
         return nil
     }
 
-    /// That nobody enters by the sign of a broken round is judged by ``Gatherings``.
+    /// ``Gatherings`` checks that no member enters on the marker of a broken round.
     private static func double(_ run: RecipeCase, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
         let lives = run.history.lives(below: path)
         let signs = lives.filter { $0.value == DoubleBarrierNodes.broken }

@@ -1,9 +1,9 @@
 import ConclaveCore
 import Recipes
 
-/// A copy of a tree is told of nodes as they were, and is in the end what the tree is.
+/// A cache of a subtree reports only states that its nodes really had, and in the end it equals the tree.
 ///
-/// A client that has come to an end looks once more at the newest state; its copy must be how the tree was then or later.
+/// A client that has finished reads the newest state once more. Its cache must equal the tree at that point or later.
 /// Source: documentation of `SubtreeCache`.
 struct Caches: RecipeJudge {
     static let name = "caches: a copy shows nodes as they were, and in the end as they are"
@@ -14,7 +14,7 @@ struct Caches: RecipeJudge {
     }
 
     static func check(_ run: RecipeCase) -> String? {
-        // Asked for single versions only.
+        // This dictionary is never iterated, so its order cannot affect the result.
         var values: [Version: [UInt8]] = [:]
         for write in run.history.writes { values[Version(path: write.path, mzxid: write.zxid)] = write.value }
         for place in run.scenario.places where place.family == .mirror {
@@ -22,7 +22,7 @@ struct Caches: RecipeJudge {
             for (journal, isAlive) in run.journals {
                 var (copy, session) = ([String: CachedNode](), SessionID.none)
                 for cacheEvent in journal.cacheEvents where cacheEvent.path == place.path {
-                    // Each session begins with an empty one.
+                    // Each session begins with an empty cache.
                     if cacheEvent.session != session { (copy, session) = ([:], cacheEvent.session) }
                     if let finding = enter(cacheEvent, into: &copy, values, run) { return finding }
                 }
@@ -66,7 +66,7 @@ struct Caches: RecipeJudge {
 }
 
 extension RecipeCase {
-    /// Whether the nodes were just these, each as it was written last, at a state from a certain one on.
+    /// Whether the tree had exactly the nodes of `copy`, in the same versions, at `look` or at some later zxid.
     fileprivate func matches(
         _ copy: [String: CachedNode], _ lives: [RecipeHistory.Life], from look: Zxid
     ) -> Bool {

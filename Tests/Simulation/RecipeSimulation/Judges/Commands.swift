@@ -1,18 +1,18 @@
 import ConclaveCore
 import Recipes
 
-/// A command is published once; each client is given all of them in their order, twice only with the word that it is
-/// repeated; what a command changes together with its acknowledgement is changed once.
+/// A command is published once. Each client receives all commands in order, and receives one twice only if it is marked
+/// as repeated. A change that is made together with a command's acknowledgement happens once.
 ///
-/// A publication that was withdrawn takes its command away again: who has not begun with it by then never will.
-/// Source: documentation of `CommandChannel`.
+/// A withdrawn publication removes its command, and a client that has not begun the command by then never will. Source:
+/// documentation of `CommandChannel`.
 struct Commands: RecipeJudge {
     static let name = "commands: each once, in order, by every client"
 
     static func check(_ run: RecipeCase) -> String? {
         for place in run.scenario.places where place.family == .commands {
             let nodes = CommandNodes(at: place.path)
-            // Beyond the last number a node is no command: its publisher is refused.
+            // A node beyond the last valid sequence number is not a command, because its publisher gets an error.
             let lives = run.history.lives(below: nodes.commands).filter {
                 number(of: $0) ?? 0 <= ContenderName.lastSequence
             }
@@ -38,7 +38,8 @@ struct Commands: RecipeJudge {
         return nil
     }
 
-    /// In the order of each client's life: those that were killed come first in the testimony.
+    /// Checks the order in which each client received commands. The journals of a client's killed processes come first
+    /// in the testimony, so they are visited in the order of time.
     private static func given(
         _ run: RecipeCase, _ place: Scenario.Place, _ lives: [RecipeHistory.Life]
     ) -> String? {

@@ -2,17 +2,18 @@ import ClusterSimulation
 import ConclaveCore
 import ConclaveSimulator
 
-/// A program that uses recipes on real clients, as services do: the same code, on a simulated clock and network.
+/// A simulated client that uses recipes as a service does. It runs the product's real code on a simulated clock and
+/// network.
 package struct RecipeClient: SimulatedClient {
     package typealias Model = RecipeModel
 
     package struct Setup: Sendable {
         package var families: [RecipeFamily]
         package var planted: RecipeBug?
-        /// Another one than the seed's.
+        /// A scenario to use in place of the one that the seed would draw.
         package var scenario: Scenario?
-        /// If it is set the clients live like services, and their servers must begin with ``AgedNodes``. Each variant
-        /// draws another scenario from a seed.
+        /// If this is set, the clients behave like services, and their servers must begin with ``AgedNodes``. Each
+        /// variant draws a different scenario from the same seed.
         var serviceVariant: UInt64?
         /// Clients repeat writes that their servers refuse; see `ReplicaServer.Setup.refusesWrites`.
         package var hasRefusals = false
@@ -28,7 +29,7 @@ package struct RecipeClient: SimulatedClient {
         }
     }
 
-    /// Ends the program when nobody simulates it any more.
+    /// Ends the program when the simulation drops its last reference to the client.
     private final class Lifeline {
         let program: Program
 
@@ -57,7 +58,7 @@ package struct RecipeClient: SimulatedClient {
     }
     package var answeredWrites: Int { program.runtime.witness.answeredWrites }
     package var journal: RecipeJournal { program.journal }
-    /// How often it has come to hold something.
+    /// The number of holds that the client has been granted.
     package var grants: Int { program.journal.holds.count }
 
     /// The holds of an embedded client end at its death, because its successor may end the session from then on. The
@@ -90,7 +91,7 @@ package struct RecipeClient: SimulatedClient {
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
-        // A span cannot be kept by what runs meanwhile.
+        // Copy the bytes, because the code that runs during the event cannot keep a span.
         let bytes = bytes.withUnsafeBufferPointer { Array($0) }
         program.enter(&world) { program.forEachRuntime { $0.received(bytes, on: link) } }
     }

@@ -15,7 +15,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     case counter
     case group
     case queue
-    /// A queue that has room for so many items.
+    /// A queue with a limited capacity.
     case boundedQueue
     case doubleBarrier
     case countBarrier
@@ -49,10 +49,10 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     /// What `conclave mirror` runs.
     case subtreeMirror
 
-    /// Those that `simulate --recipes` chooses from. Another member would change the run of every seed.
+    /// The recipes that `simulate --recipes` chooses from. Adding one would change the run of every seed.
     package static let mixed = allCases.filter { $0 != .subtreeMirror }
 
-    /// Those that `simulate --services` chooses from.
+    /// The recipes that `simulate --services` chooses from.
     package static let ofServices: [RecipeFamily] = [
         .configuration, .counter, .ids, .idBlocks, .semaphoreLimit, .queue, .latch, .gate, .firstCome, .lock,
         .readWrite, .election, .semaphore, .multiLock, .workerSlots, .changingLock, .boundedQueue, .priorityQueue,
@@ -63,7 +63,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     /// The recipes that `simulate --embedded` chooses from by default. It runs the election through `Singleton`.
     package static let ofReplicas: [RecipeFamily] = [.lock, .delayedLock, .readWrite, .election, .semaphore, .counter]
 
-    /// Those who wait stand in a queue of sequential nodes, in which each is waited for by the next one only.
+    /// Whether the waiters form a queue of sequential nodes, in which only its successor waits for each node.
     var queues: Bool {
         switch self {
         case .lock, .delayedLock, .readWrite, .election, .multiLock: true
@@ -75,7 +75,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         }
     }
 
-    /// Whoever holds can write behind a guard, and holds no longer than the window of the session.
+    /// Whether a holder can make guarded writes, and holds no longer than the session's hold window.
     var isFenced: Bool {
         switch self {
         case .lock, .delayedLock, .readWrite, .election, .multiLock, .firstCome, .semaphore, .workerSlots, .queue,
@@ -91,20 +91,20 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
 }
 
 extension Scenario {
-    /// Where a recipe is used.
+    /// A recipe at one path, with its parameters.
     package struct Place: Sendable {
         let family: RecipeFamily
         let name: String
-        /// How many leases of a semaphore there are, numbers for workers, names in a group; how many items are taken
-        /// together at most.
+        /// The recipe's size parameter: the number of a semaphore's leases, of worker slots or of names in a group, or
+        /// the most items that are taken at once.
         let limit: Int
-        /// Where the contenders are, or the node itself.
+        /// The parent of the contenders' nodes, or the recipe's own node.
         var path: String
-        /// Lasting state that has the containers of others above, below or at its path.
+        /// Whether this is lasting state that has another recipe's containers above, below or at its path.
         var isShared = false
-        /// Nobody uses it before, so that others may have made its node.
+        /// No client uses the recipe before this time, so that other recipes may create its node first.
         var beginsMilliseconds: Int64 = 0
-        /// It is used for so long, and then not for as long, so that its containers become empty.
+        /// The recipe is alternately used and left idle for this long, so that its containers become empty.
         var shiftMilliseconds: Int64?
 
         package init(family: RecipeFamily, name: String, limit: Int = 1) {
@@ -118,18 +118,18 @@ extension Scenario {
             time >= beginsMilliseconds && shiftMilliseconds.map { (time / $0).isMultiple(of: 2) } ?? true
         }
 
-        /// What holders write with their guard, and without.
+        /// The nodes that holders write to with their guard, and without it.
         var guardedOutput: String { "/out/" + name + "-guarded" }
         var bareOutput: String { "/out/" + name + "-bare" }
-        /// What scheduled jobs write with the guard of their run.
+        /// The node that scheduled jobs write to with the guard of their run.
         var runOutput: String { "/out/" + name + "-run" }
         /// The node of a mirror, with its status.
         var mirrorOutput: String { "/out/" + name + "-mirror" }
 
-        /// How long the next one waits after a hold that ended without a release.
+        /// The lock delay: how long the next holder waits after a hold that ended without a release.
         var delay: Duration? { family == .delayedLock ? .milliseconds(250 * limit) : nil }
 
-        /// What is there from the beginning, to be written to.
+        /// The nodes that the workload creates at its start and then writes to.
         var outputs: [String] {
             [guardedOutput, bareOutput]
                 + (family == .commands ? [CommandNodes(at: path).effects] : family == .schedule ? [runOutput] : [])
@@ -150,19 +150,19 @@ extension Scenario {
         /// How many revisions of a value are kept.
         var historyLimit: Int { limit + 1 }
 
-        /// How many must come to a barrier.
+        /// The number of members that must arrive at a barrier.
         var meeting: Int { limit + 1 }
 
-        /// Whether a member that goes breaks the barrier.
+        /// Whether a member that leaves breaks the barrier.
         var breaks: Bool { family == .breakingBarrier || family == .breakingDoubleBarrier }
 
         /// The pieces of work that are done once, one after the other.
         var pieces: [String] { (0..<40).map { "\(path)/\($0)" } }
 
-        /// The locks that are held together.
+        /// The paths of a multi-lock's locks.
         var members: [String] { (0...limit).map { "\(path)/\($0)" } }
 
-        /// The nodes below which those who wait stand in a queue.
+        /// The nodes under which waiters queue.
         var queues: [String] { family == .multiLock ? members : family.queues ? [path] : [] }
 
         /// Nodes whose children come and go.
@@ -171,16 +171,17 @@ extension Scenario {
             case .lock, .delayedLock, .readWrite, .election, .firstCome, .group, .doubleBarrier, .countBarrier,
                 .changingLock, .heartbeats, .breakingBarrier:
                 [path]
-            // A broken one stays so until all members know it: later members meet at the next.
+            // A broken barrier stays broken until all of its members know, so later members meet at the next path.
             case .breakingDoubleBarrier: (0..<12).map { "\(path)/round\($0)" }
             case .schedule: [Schedule.schedulersPath(path)]
             case .once: pieces.map(Once.runnersPath)
             case .multiLock: members
             case .semaphore: [path + "/locks", path + "/leases"]
             case .workerSlots: [path + "/slots"]
-            // Items stay until somebody takes them, marks as long as the session.
+            // Items stay until they are taken, and markers stay as long as their session, so only the claims count.
             case .queue, .boundedQueue, .priorityQueue, .delayQueue: [QueueNodes(items: path).claims]
-            // A gate stays closed and a latch open; values and trees stay.
+            // These recipes leave their nodes in place: a gate stays closed, a latch stays open, and values and trees
+            // remain.
             case .counter, .gate, .latch, .configuration, .configurationSet, .mirror, .commands, .services, .partition,
                 .agreement, .ids, .idBlocks, .semaphoreLimit, .progress, .subtreeMirror:
                 []

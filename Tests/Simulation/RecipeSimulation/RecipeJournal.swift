@@ -2,11 +2,12 @@ import ConclaveClient
 import ConclaveCore
 import Recipes
 
-/// What a client did and believed, for the judges: holds, wake-ups, uses of what a hold protects.
+/// What a client did and believed, recorded for the judges: its holds, its wake-ups, and its uses of what a hold
+/// protects.
 ///
 /// Times are true times in nanoseconds, which no process knows.
 package struct RecipeJournal: Sendable {
-    /// A stretch of time in which somebody may act as holder.
+    /// An interval in which a client may act as the holder.
     struct Belief: Sendable {
         var from: Int64
         var until: Int64
@@ -27,11 +28,11 @@ package struct RecipeJournal: Sendable {
         let grantedAt: Int64
         let moment: UInt64
         var beliefs: [Belief] = []
-        /// Each time somebody was told the end.
+        /// One entry for each time that the end of the hold was reported.
         var endings: [(ending: Ending, moment: UInt64)] = []
     }
 
-    /// Something done outside of the ensemble by whoever believed to hold: when it took effect there.
+    /// A use of an external resource by a client that believed it held, with the time at which it reached the resource.
     struct Use: Sendable {
         let path: String
         let token: Zxid
@@ -42,14 +43,15 @@ package struct RecipeJournal: Sendable {
     struct Addition: Sendable {
         let path: String
         let amount: Int64
-        /// The amounts of those that the client had under way when this one began: it may share a write with them.
+        /// The amounts of the client's other additions that were in flight when this one began. It may share a write
+        /// with them.
         let beside: [Int64]
         var isOver = false
-        /// What the counter showed before and behind it.
+        /// The counter's values before and after the addition.
         var change: SharedCounter.Change?
     }
 
-    /// What somebody who follows a group was told.
+    /// A list of members that a follower of a group received.
     struct Picture: Sendable {
         let path: String
         let session: SessionID
@@ -58,7 +60,7 @@ package struct RecipeJournal: Sendable {
         let seenAt: Zxid
     }
 
-    /// A value that was to be published, and its revision if it is known to be.
+    /// A value that the client tried to publish, with the zxid of its revision if it is known to be published.
     struct Publication: Sendable {
         let path: String
         let value: [UInt8]
@@ -73,7 +75,7 @@ package struct RecipeJournal: Sendable {
         let revision: ConfigurationRevision<[UInt8]>
     }
 
-    /// What a copy of a tree was told.
+    /// A change that a `SubtreeCache` reported.
     struct CacheEvent: Sendable {
         let path: String
         let session: SessionID
@@ -82,12 +84,12 @@ package struct RecipeJournal: Sendable {
         let seenAt: Zxid
     }
 
-    /// What a set of values was to become, and what it was made of.
+    /// An attempt to update a set of values, with the values before and after it.
     struct Switch: Sendable {
         let path: String
         let before: [String: [UInt8]]
         let after: [String: [UInt8]]
-        /// The transaction, if it is known to have been done.
+        /// The zxid of the update, if it is known to have been published.
         var published: Zxid?
     }
 
@@ -97,7 +99,7 @@ package struct RecipeJournal: Sendable {
         let snapshot: ConfigurationSnapshot
     }
 
-    /// A command that was to be published, and its number if it is known to be.
+    /// A command that the client tried to publish, with its number if it is known to be published.
     struct Order: Sendable {
         let path: String
         let data: [UInt8]
@@ -111,7 +113,7 @@ package struct RecipeJournal: Sendable {
         let isRepeated: Bool
     }
 
-    /// An item that was to be put into a queue.
+    /// An item that the client tried to put into a queue.
     struct Put: Sendable {
         let path: String
         let payload: [UInt8]
@@ -125,27 +127,27 @@ package struct RecipeJournal: Sendable {
         var isByConsumer = false
     }
 
-    /// Somebody at a barrier: the newest states that were seen after being let in, and out.
+    /// A member's passage through a barrier, with the newest states that it had seen after entering and after leaving.
     struct Passage: Sendable {
         let path: String
-        /// The name of its node, where it is known; else what the node says.
+        /// The path of the member's node, if it is known. Otherwise `identity`, the node's data, identifies the member.
         var node = ""
         let identity: String
         var enteredAt: Zxid?
         var leftAt: Zxid?
         var round: Int32?
-        /// It was told that the barrier is broken.
+        /// Whether the member was told that the barrier is broken.
         var isBroken = false
     }
 
-    /// Somebody who waited at a gate or a latch: the newest states that were seen before, and after being let through.
+    /// A wait at a gate or a latch, with the newest states that the client had seen before it and after it.
     struct Wait: Sendable {
         let path: String
         let from: Zxid
         var until: Zxid?
     }
 
-    /// A call that counts a latch down: what was left, and the newest states before it and behind it.
+    /// A call that counts a latch down, with the remaining count and the newest states seen before and after the call.
     struct Count: Sendable {
         let path: String
         let name: String
@@ -160,7 +162,7 @@ package struct RecipeJournal: Sendable {
     var steps: [ChangeStep] = []
     var onceCalls: [OnceCall] = []
     var acknowledged: [AcknowledgedState] = []
-    /// ``World/moment()`` by which each call that opens a shared gate has had its effect.
+    /// For each call that opens a shared gate, the ``World/moment()`` by which it has taken effect.
     var gateOpenings: [UInt64] = []
     var ids: [DrawnID] = []
     var scopes: [EndedScope] = []
@@ -171,7 +173,7 @@ package struct RecipeJournal: Sendable {
     var views: [BoardView] = []
     /// The last session that the client has begun to close, or has seen end.
     var releasedSession = SessionID.none
-    /// How often something has happened that no judge needs to know more of.
+    /// Counters for events of which no judge needs the details.
     private(set) var tallies: [String: Int] = [:]
     var waits: [Wait] = []
     var counts: [Count] = []
@@ -186,12 +188,12 @@ package struct RecipeJournal: Sendable {
     var switches: [Switch] = []
     var snapshots: [Snapshot] = []
     var orders: [Order] = []
-    /// The instances that the client takes for registered, each by its path and session.
+    /// The instances that the client believes to be registered, as a map from path to session.
     var registrations: [String: SessionID] = [:]
     var commands: [GivenCommand] = []
-    /// How often it has asked a schedule for a run.
+    /// How often the client has asked a schedule for a run.
     var runRequests = 0
-    /// The newest state that the client has asked for after it had come to an end.
+    /// The zxid of the client's final sync, which it makes after its workload has ended.
     var lastLook: Zxid?
     var holds: [Hold] = []
     var uses: [Use] = []
@@ -204,9 +206,9 @@ package struct RecipeJournal: Sendable {
     var withdrawn = 0
     /// The present session; `.none` if there is none.
     var session = SessionID.none
-    /// How often an `EnsembleClient` has made a session in the place of a lost one.
+    /// How often an `EnsembleClient` has replaced a lost session.
     var replacedSessions = 0
-    /// Stands for those who follow something now: the session, or all sessions of one `EnsembleClient`.
+    /// Identifies the current follower of recipes: the session, or one value for all sessions of an `EnsembleClient`.
     var follower = SessionID.none
 
     init(process: Int, scenario: Scenario) {
@@ -217,28 +219,29 @@ package struct RecipeJournal: Sendable {
     mutating func count(_ name: String) { tallies[name, default: 0] += 1 }
 }
 
-/// Something that is held.
+/// Describes what a hold covers.
 struct Holding: Sendable {
-    /// Of the recipe.
+    /// The path of the recipe.
     var path: String
-    /// Those that stand for the hold.
+    /// The nodes that represent the hold.
     var nodes: [String]
     /// The fencing token.
     var token: Zxid
     var isShared: Bool
-    /// What is held: no two may hold the same of these, unless both are shared.
+    /// The resources that are held. No two holds may include the same resource, unless both are shared.
     var resources: [String]
-    /// It ends when the client's window closes, whatever becomes of the session.
+    /// Whether the hold ends when the client's hold window closes, whatever becomes of the session.
     var endsWithWindow = true
-    /// Whoever has it may keep it for as long as the session.
+    /// Whether the holder may keep the hold for as long as its session lasts.
     var isKept = false
-    /// One mode of a holder that changes its mode, and with it perhaps its node. Judged only in true time.
+    /// Whether this is one mode of a holder that changes its mode, and perhaps its node with it. Modes are checked only
+    /// in true time.
     var isMode = false
 
     /// The first node that stands for the hold.
     var node: String { nodes[0] }
 
-    /// Whether the two must never be at the same time.
+    /// Whether the two holds must never overlap.
     func excludes(_ other: Self) -> Bool {
         if isMode, token == other.token { return false }
         return path == other.path && !(isShared && other.isShared)

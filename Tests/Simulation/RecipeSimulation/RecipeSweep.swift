@@ -5,7 +5,8 @@ import ConclaveSimulator
 package typealias RecipeSweep = SeedSweep<ReplicaServer, RecipeClient>
 
 extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
-    /// Shorter runs than those of the servers alone: what recipes do wrong they do within seconds.
+    /// A sweep of recipes. Its runs are shorter than those of the servers alone, because bugs in recipes show within
+    /// seconds.
     package static func recipes(
         _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.mixed, planted: RecipeBug? = nil,
         safetyMilliseconds: Int64 = 5_000
@@ -15,16 +16,16 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
         }
     }
 
-    /// Clients that live like services, on servers whose ticks and limits for sessions differ. The runs are shorter
-    /// still, and their faults closer together.
+    /// A sweep with clients that behave like services, on servers whose ticks and limits for sessions differ. Its runs
+    /// are even shorter, and their faults closer together.
     ///
-    /// - Parameter options: those of a seed, before they are shortened.
+    /// - Parameter options: the options of a seed, before the run is shortened.
     package static func services(
         _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.ofServices, planted: RecipeBug? = nil,
         options: @escaping @Sendable (UInt64) -> SimulationOptions = SimulationOptions.ofService
     ) -> RecipeSweep {
         var profile = profile
-        // Those two have plans of their own.
+        // These two profiles generate their plans in their own way.
         if profile != .absences, profile != .leaders {
             profile.intervalMilliseconds = profile.intervalMilliseconds.clamped(to: 1...1_000)
         }
@@ -33,7 +34,7 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
         servers.containerMilliseconds = 100
         servers.firstDisk = AgedNodes.disk
         var clients = RecipeClient.Setup(families: families, planted: planted)
-        // Else all profiles would spend a seed on the same scenario.
+        // Without a variant, all profiles would draw the same scenario from a seed.
         clients.serviceVariant = profile.name.utf8.reduce(0) { $0 &* 31 &+ UInt64($1) }
         return RecipeSweep(profile, servers: servers, clients: clients) { shortened(options($0), to: 2_500) }
     }
@@ -69,7 +70,7 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
 }
 
 extension SimulationOptions {
-    /// Those of the seed, with three voters and two or three clients: these runs are about the recipes.
+    /// The options of the seed, but with three voters and two or three clients, because these runs test the recipes.
     package static func ofService(seed: UInt64) -> SimulationOptions {
         var options = drawn(seed: seed)
         (options.servers, options.observers, options.clients) = (3, 0, 2 + options.clients % 2)

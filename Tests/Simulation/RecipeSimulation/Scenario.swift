@@ -2,13 +2,13 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// What the clients of one run do: the same for all of them, another for each seed.
+/// What the clients of one run do. All clients share the scenario, and each seed draws a different one.
 package struct Scenario: Sendable {
     package var places: [Place] = []
     let clients: Int
     /// Whether each client shares a replica with a server.
     let isEmbedded: Bool
-    /// How many things a client does at a time.
+    /// The number of concurrent tasks with which each client uses recipes.
     package var actors: Int
     package var restMilliseconds: Int64
     package var holdMilliseconds: Int64
@@ -20,7 +20,7 @@ package struct Scenario: Sendable {
     package var handsOverPerMille: Int64
     /// Whether each client has one `EnsembleClient` for all its sessions.
     package var isLasting: Bool
-    /// Up to when clients end their sessions; `nil`: they never do.
+    /// The longest time after which a client closes its session, or `nil` if clients never do.
     package var sessionMilliseconds: Int64?
     /// The longest session timeout that a client asks for.
     var longestTimeoutMilliseconds: Int64 = 4_000
@@ -32,22 +32,22 @@ package struct Scenario: Sendable {
     /// Locks, elections and semaphores run without receipts, the local line and short listings.
     var hasPlainLocks = false
 
-    /// `nil` unless it is the run of a service; what follows is set only there.
+    /// The situation, or `nil` unless this is the run of a service. The following fields are set only in such runs.
     var situation: Situation?
     /// How often the work of a member of a double barrier fails.
     var failsPerMille: Int64 = 0
-    /// Somebody removes the nodes of holders and waiters.
+    /// Whether clients remove the nodes of holders and waiters, as an operator might.
     var removesNodes = false
-    /// How often a contender is one of another library.
+    /// How often a contender behaves like one of another library.
     var foreignPerMille: Int64 = 0
     /// A client of another library makes containers at the path of lasting state.
     var makesContainers = false
-    /// Until then it stops before the first child of that node.
+    /// Until this time, that client stops before it creates the first child of the lasting node.
     var childlessMilliseconds: Int64 = 0
     /// Every call has a timeout, because what it waits for may never come.
     var limitsEveryWait = false
 
-    /// - Parameter families: those to choose from.
+    /// - Parameter families: the recipes to choose from.
     package init(_ options: SimulationOptions, families: [RecipeFamily]) {
         var random = SeededRandom(seed: options.seed ^ 0x7265_6369_7065_7321)
         let first = families[random.index(below: families.count)]

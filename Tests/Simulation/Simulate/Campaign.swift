@@ -1,17 +1,17 @@
 import ClusterSimulation
 import ConclaveSimulator
 
-/// Many seeds under several profiles of faults, as many clusters at a time as there are processors.
+/// Runs many seeds under several profiles of faults, with as many clusters at a time as there are processors.
 ///
-/// Profiles take turns, one seed each: a run that is stopped early has tried all of them equally, and no processor waits
-/// for the end of a profile.
+/// The profiles take turns, one seed each. A campaign that is stopped early has therefore tried all of them equally,
+/// and no processor waits for the end of a profile.
 struct Campaign {
     let arguments: SimulateArguments
     private let runs: [@Sendable (UInt64) -> RunReport]
     private var reports: [SweepReport]
     private var times: [Duration]
     private var progress = Progress()
-    /// Runs that were begun.
+    /// The number of runs that have been started.
     private var begun: UInt64 = 0
 
     init(_ arguments: SimulateArguments) {
@@ -33,7 +33,7 @@ struct Campaign {
             for _ in 0..<arguments.jobs { begin(in: &group) }
             while let outcome = await group.next() {
                 add(outcome)
-                // A planted bug is found once.
+                // Finding a planted bug once is enough.
                 if arguments.planted == nil || total.failed == 0 { begin(in: &group) }
             }
         }

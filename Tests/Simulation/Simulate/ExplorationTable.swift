@@ -1,7 +1,7 @@
 import ClusterSimulation
 import ConclaveSimulator
 
-/// Explorations within one set of bounds after the other, until the time is over or a step is rejected.
+/// Explores one set of bounds after another, until the time is up or a step is rejected.
 struct ExplorationTable {
     /// A state of a server takes about 40 KB.
     private static let serverStateLimit = 150_000

@@ -1,10 +1,11 @@
 import ClusterSimulation
 import ConclaveSimulator
 
-/// Every planted bug, and how many runs it took to find it: shows that the simulator would find something.
+/// Prints a table of every planted bug and the number of runs that it took to find it. This shows that the simulator
+/// can find bugs.
 ///
-/// For each bug the profiles take turns, one seed each, from the first seed on, as in a sweep over all profiles. So the
-/// number says how small a sweep would have sufficed. The same code gives the same table.
+/// For each bug the profiles take turns, one seed each, from the first seed on, as in a sweep over all profiles. The
+/// number therefore says how small a sweep would have sufficed. The same code always gives the same table.
 struct PlantedTable {
     private struct Row: Sendable {
         let index: Int
@@ -63,7 +64,7 @@ struct PlantedTable {
             arguments.servers = 5
         }
         if PlantedBug(rawValue: bug) == .overstaysLease {
-            // As many runs as the others get, all of the one profile.
+            // This bug gets as many runs as the others, but all with one profile.
             arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.leaders]
         }

@@ -1,17 +1,18 @@
 import Foundation
 
-/// Says how far a long run has come: on a terminal in one line that changes, elsewhere in a line now and then.
+/// Shows the progress of a long run. On a terminal it rewrites one line, and elsewhere it prints a new line now and
+/// then.
 struct Progress {
     private let isTerminal = isatty(STDERR_FILENO) == 1
     private let start = ContinuousClock.now
     private var lastShown = ContinuousClock.now
 
-    /// How often something is said.
+    /// The interval between two updates.
     private var pause: Duration { isTerminal ? .milliseconds(200) : .seconds(10) }
 
     var elapsed: Duration { start.duration(to: .now) }
 
-    /// Nothing was shown for a while.
+    /// Whether it is time for the next update.
     var isDue: Bool { lastShown.duration(to: .now) >= pause }
 
     mutating func show(_ text: String) {
@@ -19,7 +20,7 @@ struct Progress {
         Self.write(isTerminal ? "\r\u{1B}[K\(text)" : "\(text)\n", to: .standardError)
     }
 
-    /// Prints what is to stay, at once: whoever reads a file sees it while the run goes on.
+    /// Prints a permanent line without buffering, so that it appears in a log file while the run is still going.
     func print(_ line: String) {
         if isTerminal { Self.write("\r\u{1B}[K", to: .standardError) }
         Self.write("\(line)\n", to: .standardOutput)
@@ -29,7 +30,7 @@ struct Progress {
 }
 
 extension Duration {
-    /// For people: "7.1 s", "61 s".
+    /// The duration in a readable form, such as "7.1 s" or "61 s".
     var inSeconds: String {
         let tenths = components.seconds * 10 + components.attoseconds / 100_000_000_000_000_000
         return tenths < 100 ? "\(tenths / 10).\(tenths % 10) s" : "\((tenths + 5) / 10) s"

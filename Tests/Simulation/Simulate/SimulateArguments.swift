@@ -11,27 +11,27 @@ struct SimulateArguments {
         case one([OperatorStep])
     }
 
-    /// How many of each profile.
+    /// The number of seeds for each profile.
     var seeds: UInt64 = 100
     var first: UInt64 = 1
     var servers: Int?
     var observers: Int?
     var jobs = ProcessInfo.processInfo.activeProcessorCount
-    /// Clients use these recipes; `nil`: they read and write nodes.
+    /// The recipes that clients use. If this is `nil`, clients read and write plain nodes.
     var recipes: [RecipeFamily]?
-    /// They live like services.
+    /// Whether the clients behave like services.
     var isServices = false
     /// Each server shares a process with one client.
     var isEmbedded = false
-    /// An operator handles disks and lists.
+    /// Whether a simulated operator handles disks and server lists.
     var hasOperator = false
     /// The operator's steps are enumerated, in place of runs from seeds.
     var enumeration: Enumeration?
-    /// The name of the bug; which bugs there are depends on the clients.
+    /// The name of the planted bug. The available bugs depend on the kind of client.
     var planted: String?
-    /// Servers have small limits, and clients try them.
+    /// Whether servers have small size limits, which clients test.
     var triesLimits = false
-    /// Clients move while they write, and count their requests anew.
+    /// Whether clients move between servers while they write, and restart their request numbers on each connection.
     var clientsMove = false
     /// Servers enforce SASL, one behaves like an old Apache server, and with odd seeds clients behave like Curator.
     var hasForeignParties = false
@@ -48,10 +48,10 @@ struct SimulateArguments {
     var checksSpecification = false
     /// The simulator's own judges are on.
     var hasJudges = true
-    /// What is explored breadth-first, in place of runs from seeds, and for how long.
+    /// The bounds that are explored breadth-first, in place of runs from seeds, and the time limit for that.
     var explored: [ExplorationBounds] = []
     var seconds: UInt64 = 180
-    /// All bugs, one after another.
+    /// Whether to search for every planted bug in turn, and print the table.
     var wantsTable = false
     var replay: UInt64?
     var lines = 400
@@ -207,13 +207,13 @@ struct SimulateArguments {
         return profiles
     }
 
-    /// What runs one seed.
+    /// Returns a function that runs one seed.
     func runner(_ profile: FaultProfile) -> @Sendable (UInt64) -> RunReport {
         let run = traced(profile)
         return { run($0, false) }
     }
 
-    /// The same, keeping the trace or not.
+    /// Returns a function that runs one seed, and keeps a trace if its second argument is `true`.
     func traced(_ profile: FaultProfile) -> @Sendable (UInt64, Bool) -> RunReport {
         let lines = lines
         if clientsMove {
@@ -248,7 +248,7 @@ struct SimulateArguments {
     private func clusters(_ profile: FaultProfile, using recipes: [RecipeFamily]) -> RecipeSweep {
         let bug = planted.flatMap(RecipeBug.init(rawValue:))
         let recipes = isServices && recipes == RecipeFamily.mixed ? RecipeFamily.ofServices : recipes
-        // A bug is looked for where it can be made.
+        // Search for a bug only in the recipes in which it can occur.
         let possible = recipes.filter { bug?.families.contains($0) ?? true }
         let families = possible.isEmpty ? recipes : possible
         let options = options(profile)
@@ -261,7 +261,7 @@ struct SimulateArguments {
 
     private func clusters(_ profile: FaultProfile) -> ClusterSweep {
         let bug = planted.flatMap(PlantedBug.init(rawValue:))
-        // That bug shows only there.
+        // The bug `takesShorterPackets` shows only in runs that test limits.
         let triesLimits = triesLimits || bug == .takesShorterPackets
         return ClusterSweep(
             profile, servers: checked(.init(planted: bug, triesLimits: triesLimits)),
@@ -276,7 +276,7 @@ struct SimulateArguments {
 
     private func options(_ profile: FaultProfile) -> @Sendable (UInt64) -> SimulationOptions {
         let (servers, observers, hasJudges) = (servers, observers, hasJudges)
-        // That bug shows only there.
+        // The bug `votesWithEmptyDisk` shows only in runs that damage disks.
         let (resizes, damagesDisks) = (resizes, damagesDisks || planted == PlantedBug.votesWithEmptyDisk.rawValue)
         return { [isServices, hasRollouts] seed in
             var options: SimulationOptions = isServices ? .ofService(seed: seed) : .drawn(seed: seed)
@@ -298,7 +298,7 @@ struct SimulateArguments {
         }
     }
 
-    /// What replays a seed.
+    /// Returns the command that replays a seed.
     func replayCommand(_ seed: UInt64, _ profile: FaultProfile) -> String {
         var command = "swift run -c release simulate --replay \(seed) --profile \(profile.name)"
         if let servers { command += " --servers \(servers)" }

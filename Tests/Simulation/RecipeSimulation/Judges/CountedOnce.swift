@@ -1,10 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// An addition to a counter is made once if it was answered, at most once if it was not, and tells what it has changed.
+/// An addition to a counter takes effect exactly once if it was answered, and at most once if it was not. Its answer
+/// reports the values before and after it correctly.
 ///
-/// Each addition has an amount of its own, out of 2⁴⁰, so the counter's history tells which ones made a step. Source:
-/// documentation of `SharedCounter`.
+/// Each addition has its own amount, drawn from 2⁴⁰ values, so the counter's history shows which additions made up each
+/// write. Source: documentation of `SharedCounter`.
 struct CountedOnce: RecipeJudge {
     static let name = "counter: an answered addition is made once, any other at most once"
 
@@ -14,7 +15,8 @@ struct CountedOnce: RecipeJudge {
             var last: Int64?
             for write in run.history.writes where write.path == place.path {
                 guard let after = CounterBlock.decode(write.value) else { return "\(write.zxid) wrote no number" }
-                // A container may come and go before anything was acknowledged in it; see ``LastingState``.
+                // The counter's node may be created and removed as a container before any addition is acknowledged; see
+                // ``LastingState``.
                 if let last, run.history.life(of: place.path, created: write.zxid) == nil,
                     !explain(last, after, by: &unmade)
                 {
@@ -29,7 +31,8 @@ struct CountedOnce: RecipeJudge {
         return nil
     }
 
-    /// Takes out the additions that lead from one number to the other: answered ones in their places, others in between.
+    /// Removes from `unmade` the additions that lead from `before` to `after`, and returns whether it found them.
+    /// Answered additions must fit where their answers say, and unanswered ones fill the gaps.
     private static func explain(_ before: Int64, _ after: Int64, by unmade: inout [RecipeJournal.Addition]) -> Bool {
         var number = before
         repeat {
@@ -47,13 +50,13 @@ struct CountedOnce: RecipeJudge {
         return number == after
     }
 
-    /// Additions without an answer that one client had under way together.
+    /// Finds unanswered additions that one client had in flight together, and whose amounts add up to `sum`.
     private static func unanswered(addingUpTo sum: Int64, among unmade: [RecipeJournal.Addition]) -> [Int64]? {
         let unanswered = unmade.filter { $0.change == nil }
         let open = Set(unanswered.map(\.amount))
         if open.contains(sum) { return [sum] }
         for last in unanswered {
-            // From both ends, for a client has up to twenty tasks.
+            // Use a meet-in-the-middle search over the subsets, because a client has up to twenty tasks.
             let others = last.beside.filter(open.contains)
             let left = subsets(of: others.prefix(others.count / 2))
             let sums = Dictionary(left.map { ($0.reduce(last.amount, +), $0) }) { first, _ in first }

@@ -1,8 +1,9 @@
 import ConclaveCore
 import Recipes
 
-/// No two bodies run under one fence, none under a turn that began after the record, and nobody goes on before the record. That
-/// is written under the turn of a body that has finished. Source: documentation of `Once`.
+/// No two bodies run under the same fencing token, and none runs in a turn that began after the work was recorded as
+/// done. No caller proceeds before that record exists. The record is written during the turn of a body that has
+/// finished. Source: documentation of `Once`.
 struct DoneOnce: RecipeJudge {
     static let name = "once: not twice under a fence, and nobody goes on before it is done"
 

@@ -2,25 +2,27 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Every due time is dealt with once and in order, as the rules say; every run has a claim and a fence of its own.
+/// Every due time is handled once and in order, according to the schedule's rules. Every run has its own claim and its
+/// own fencing token.
 ///
-/// That nothing stays overdue shows at the end of the run, which waits for it. Source: documentation of `Schedule`.
+/// The end of the simulation waits until no time is overdue, which checks that too. Source: documentation of
+/// `Schedule`.
 struct DueTimes: RecipeJudge {
     static let name = "schedule: no due time twice, none left out"
 
     private static let interval = ScheduleSetting.intervalMilliseconds
     private static let lateAttempt = "too late for another attempt"
 
-    /// The records of a schedule, from all writes of its nodes.
+    /// The records of a schedule, rebuilt from all writes to its nodes.
     private struct Ledger {
-        /// Each as it was written last, with the transaction that wrote it first.
+        /// The latest version of each record, with the zxid of the transaction that first wrote it.
         private(set) var records: [(record: Schedule.Record, claim: Zxid)] = []
         private(set) var start: Int64?
         private(set) var control = ScheduleControl()
         private var lastWrite = Zxid.zero
         private var wasPaused = false
 
-        /// - Returns: what is wrong with a write.
+        /// - Returns: what is wrong with the write, or `nil` if it is valid.
         mutating func take(_ value: [UInt8], at path: String, _ zxid: Zxid, _ place: Scenario.Place) -> String? {
             if path == place.runOutput, value != Array("\(FencingToken(lastWrite))".utf8) {
                 return "\(zxid) is a guarded write of a run that was over"
@@ -90,7 +92,7 @@ struct DueTimes: RecipeJudge {
     }
 
     private static func fences(_ jobs: [JobRun], _ records: [(record: Schedule.Record, claim: Zxid)]) -> String? {
-        // Asked for single tokens only.
+        // The order of this dictionary is never used, so it cannot affect the result.
         var byToken = Dictionary(grouping: jobs, by: \.token)
         for (record, claim) in records where record.outcome != .skipped {
             let found = byToken.removeValue(forKey: claim) ?? []

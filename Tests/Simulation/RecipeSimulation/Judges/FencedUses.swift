@@ -1,10 +1,10 @@
 import ConclaveCore
 import Recipes
 
-/// A resource outside of the ensemble that asks a `FenceGuard` sees no older holder after a newer one.
+/// An external resource that consults a `FenceGuard` never admits an older holder after a newer one.
 ///
-/// Uses reach it late and in another order than they were sent. Source: `Safety.md`, S4; Kleppmann, How to do
-/// distributed locking (2016).
+/// Uses reach the resource late and out of order. Source: `Safety.md`, S4; Kleppmann, How to do distributed locking
+/// (2016).
 struct FencedUses: RecipeJudge {
     static let name = "S4: behind a fence guard no older holder comes after a newer one"
 

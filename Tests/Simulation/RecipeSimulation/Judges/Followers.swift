@@ -1,10 +1,10 @@
 import ConclaveCore
 import Recipes
 
-/// Who follows a group is told of real members only, and in the end of exactly those who are there.
+/// A client that follows a group is told only of real members, and in the end of exactly the current members.
 ///
-/// A client that has come to an end looks once more at the newest state; what it was told last must be how the group
-/// was then or later. Source: documentation of `Group`.
+/// A client that has finished reads the newest state once more. The last list that it received must match the group at
+/// that point or later. Source: documentation of `Group`.
 struct Followers: RecipeJudge {
     static let name = "group: followers are told of those who are there"
 
@@ -31,7 +31,7 @@ struct Followers: RecipeJudge {
         return nil
     }
 
-    /// Whether the group looked so at a state from a certain one on.
+    /// Checks that the group had exactly these members at `look` or at some later zxid.
     private static func compare(
         _ picture: RecipeJournal.Picture, with lives: [RecipeHistory.Life], from look: Zxid
     ) -> String? {

@@ -1,11 +1,10 @@
 import ConclaveCore
 import Recipes
 
-/// Nobody passes a barrier before so many have come, and who leaves a double barrier leaves nobody behind who was there when it
-/// opened.
+/// No member passes a barrier before the required number have arrived. No member leaves a double barrier while another
+/// member that was there when it opened is still inside.
 ///
-/// Source: ZooKeeper's recipe for double barriers; documentation of `DoubleBarrier` and
-/// `CountBarrier`.
+/// Source: ZooKeeper's recipe for double barriers; documentation of `DoubleBarrier` and `CountBarrier`.
 struct Gatherings: RecipeJudge {
     static let name = "barriers: nobody passes before all have come, or leaves before all have left"
 
@@ -27,12 +26,12 @@ struct Gatherings: RecipeJudge {
         return nil
     }
 
-    /// The most that were there at one state up to a certain one.
+    /// Returns the highest number of these nodes that existed at the same time, at or before `zxid`.
     private static func gathered(_ lives: [RecipeHistory.Life], upTo zxid: Zxid) -> Int {
         lives.filter { $0.created <= zxid }.map { life in lives.count { $0.isThere(at: life.created) } }.max() ?? 0
     }
 
-    // MARK: Double
+    // MARK: Double barriers
 
     private static func double(_ run: RecipeCase, _ place: Scenario.Place, _ path: String, _ passages: [Passage])
         -> String?
@@ -54,27 +53,28 @@ struct Gatherings: RecipeJudge {
                 continue
             }
             let opening = ready.first { sign in
-                // A sign says nothing to who comes when all that it was made for have gone.
+                // A ready node does not admit a member that arrives after all members of its round have gone.
                 sign.created <= entered && sign.deleted.map { $0 > own.created } ?? true
                     && members.contains { $0.created < sign.created && $0.isThere(at: own.created) }
             }
             guard let opening else { return "\(passage.node) entered at \(entered) and it was not open" }
             guard let left = passage.leftAt else { continue }
-            // Whoever comes when it is open already may do so behind the list by which this member leaves.
+            // A member that arrives after the opening does not count, because it may arrive after the listing on which
+            // this member leaves.
             let behind = members.first { $0.created <= opening.created && $0.isThere(at: left) }
             if let behind { return "\(passage.node) left at \(left) before \(behind.path) did" }
         }
         return nil
     }
 
-    // MARK: Counted
+    // MARK: Count barriers
 
     private static func counted(_ run: RecipeCase, _ place: Scenario.Place, _ passages: [Passage]) -> String? {
         let openings = run.history.writes.filter { $0.path == place.path }.map(\.zxid)
         let members = run.history.lives(below: place.path)
         for passage in passages {
             guard let passed = passage.enteredAt, let round = passage.round else { continue }
-            // The first write makes the node, the next one opens round 0.
+            // The first write creates the node, and the second one opens round 0.
             guard openings.indices.contains(Int(round) + 1), case let opened = openings[Int(round) + 1],
                 opened <= passed
             else { return "\(passage.identity) passed round \(round) at \(passed) before it opened" }

@@ -1,8 +1,8 @@
 import ConclaveCore
 
-/// Fencing tokens grow from grant to grant, among those that exclude each other.
+/// Among holds that exclude each other, fencing tokens grow from grant to grant.
 ///
-/// The order of grants is that in which clients were told, whatever their clocks say. Source: `Safety.md`, S2.
+/// Grants are ordered by when their clients learned of them, independently of any clock. Source: `Safety.md`, S2.
 struct GrowingTokens: RecipeJudge {
     static let name = "S2: tokens grow from grant to grant"
 
@@ -21,13 +21,13 @@ struct GrowingTokens: RecipeJudge {
     }
 }
 
-/// The highest tokens so far, of each thing that can be held.
+/// The highest tokens so far for each resource that can be held.
 struct TokenHeights {
-    // Asked for single things only.
+    // These dictionaries are never iterated, so their order cannot affect the result.
     private var exclusive: [String: Zxid] = [:]
     private var any: [String: Zxid] = [:]
 
-    /// A token of what the hold excludes that is above its own, or the same.
+    /// Returns the token of a conflicting hold if it is higher than this hold's token or, with `orEqual`, the same.
     func overtaking(_ holding: Holding, orEqual: Bool) -> Zxid? {
         for resource in holding.resources {
             guard let highest = (holding.isShared ? exclusive : any)[resource] else { continue }

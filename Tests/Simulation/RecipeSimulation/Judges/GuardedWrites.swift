@@ -27,7 +27,8 @@ struct GuardedWrites: RecipeJudge {
     }
 }
 
-/// Writes of holders without a guard: nothing is promised about them; how many came late shows what the guard is for.
+/// The writes that holders make without a guard. Nothing is promised about them, but the number that took effect too
+/// late shows why the guard is needed.
 enum BareWrites {
     /// The writes to a node, with the tokens that they carried.
     static func tokens(_ run: RecipeCase, at path: String) -> [(write: RecipeHistory.Write, token: Zxid)] {
@@ -37,7 +38,7 @@ enum BareWrites {
         }
     }
 
-    /// Writes that took effect after one with a higher token.
+    /// Counts the writes that took effect after a write with a higher token.
     static func overtaken(_ run: RecipeCase) -> Int {
         run.scenario.places.reduce(0) { sum, place in
             var highest = Zxid.zero

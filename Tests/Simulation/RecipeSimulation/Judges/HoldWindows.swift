@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// In true time nobody may act as holder while another one may.
+/// In true time, no two clients with conflicting holds may act as the holder at the same moment.
 ///
-/// A client may from the grant to the end that it is told, but no longer than its window, which it reads from a clock of
-/// its own; asleep it goes on. Source: S5 of the safety statement, `Safety.md`.
+/// A client may act from its grant until it is told that the hold has ended, but not beyond its hold window. It
+/// measures that window on its own clock, which keeps running while the process is paused. Source: S5 of the safety
+/// statement, `Safety.md`.
 struct HoldWindows: RecipeJudge {
     static let name = "S5: windows of holders do not overlap"
 

@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// The node that holds an acknowledged value, count, id sequence, limit or closed gate is never removed by the servers.
+/// The servers never remove a node that holds an acknowledged value, count, id sequence, limit or closed gate.
 ///
-/// Servers remove containers that have become empty, whoever has made them and whatever they contain. Items of queues
-/// are judged by ``QueueOnce``.
+/// Servers remove containers that have become empty, whichever client created them and whatever data they hold.
+/// ``QueueOnce`` checks the items of queues.
 struct LastingState: RecipeJudge {
     static let name = "what was acknowledged stays"
 

@@ -1,7 +1,7 @@
 import ConclaveCore
 
-/// Never are more leases of a semaphore out than there are: neither in the ensemble at any zxid, nor, by the windows of
-/// those who hold them, at any moment of true time.
+/// A semaphore never has more leases out than its limit. This holds in the ensemble at every zxid, and by the holders'
+/// windows at every moment of true time.
 ///
 /// Source: Curator's semaphore, version 2; `Safety.md`, S5.
 struct Leases: RecipeJudge {

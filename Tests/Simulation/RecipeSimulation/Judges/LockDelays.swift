@@ -2,15 +2,15 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// After a hold that ended without a release nobody holds for as long as was agreed.
+/// After a hold has ended without a release, the lock is not granted again until the lock delay has passed.
 ///
-/// Counted in true time from the last moment at which the lost holder acted, to the next grant. Leaders' times of day that
-/// jump forward may cut a delay short; runs in which they do are not judged. Source:
+/// The delay is measured in true time, from the last moment at which the lost holder could act until the next grant. A
+/// forward jump of a leader's wall clock may cut a delay short, so runs with such jumps are not checked. Source:
 /// documentation of `DistributedLock`.
 struct LockDelays: RecipeJudge {
     static let name = "lock-delay: after a loss nobody holds too early"
 
-    /// Clocks go wrong by up to 2 percent.
+    /// The percentage of the delay that must pass. It is below 100 because clocks drift by up to 2 percent.
     private static let tolerance = 95
 
     static func check(_ run: RecipeCase) -> String? {
@@ -32,6 +32,6 @@ struct LockDelays: RecipeJudge {
 }
 
 extension RecipeJournal.Hold {
-    /// It ended otherwise than by a release, or its client did.
+    /// Whether the hold ended without a release, or its client died while it held.
     var isLost: Bool { if case .released? = endings.first?.ending { false } else { true } }
 }

@@ -1,4 +1,4 @@
-/// The end of a hold is told once, and before a later grant that the hold excludes.
+/// The end of a hold is reported once, and before the same client gets a grant that conflicts with the hold.
 ///
 /// Source: `Safety.md`, S9.
 struct LossOnce: RecipeJudge {
@@ -9,12 +9,12 @@ struct LossOnce: RecipeJudge {
             for (place, hold) in journal.holds.enumerated() {
                 let node = hold.holding.node
                 guard let end = hold.endings.first else {
-                    // A killed process tells nobody anything.
+                    // A killed process cannot report the end of its holds.
                     if isAlive, !hold.holding.isKept { return "the end of \(node) was never told" }
                     continue
                 }
                 guard hold.endings.count == 1 else { return "the end of \(node) was told \(hold.endings.count) times" }
-                // The program ends a mode itself; ``HoldWindows`` judges who holds before that.
+                // The program ends a mode itself. ``HoldWindows`` checks for conflicting holders before that point.
                 if hold.holding.isMode, case .released = end.ending { continue }
                 let later = journal.holds[(place + 1)...].first { $0.excludes(hold) }
                 if let later, later.moment < end.moment {

@@ -1,10 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// Of a worker's numbers each stands for one node at a time, and who comes takes the lowest that was free when it
-/// looked.
+/// Each worker number belongs to one node at a time, and a new worker takes the lowest number that was free when it
+/// listed the slots.
 ///
-/// Between its look and its transaction nobody else has taken a number, though somebody may have given one back.
+/// Between that listing and the worker's transaction, no other worker has taken a number, although one may have
+/// released its number.
 ///
 /// Source: documentation of `WorkerSlots`.
 struct LowestNumber: RecipeJudge {

@@ -1,12 +1,13 @@
 import ConclaveCore
 import ConclaveMirror
 
-/// After every transaction, each node of a mirror's copy is as the source had it at `through` or later, and no older than it was
-/// before. While the status says `exact`, that is one moment for all nodes. Source: `Mirrors.md`, "Order".
+/// After every transaction, each node of a mirror's copy equals the source's node at `through` or later, and is no
+/// older than it was before. While the status says `exact`, all nodes come from the same state of the source. Source:
+/// `Mirrors.md`, "Order".
 struct MirrorCopies: RecipeJudge {
     static let name = "mirror: the copy is what its status says, and never goes back"
 
-    /// The data of the nodes below a path, by the rest of their paths, from one transaction on.
+    /// The data of the nodes below a path, keyed by their relative paths, as of one transaction.
     private typealias State = (zxid: Zxid, nodes: [String: [UInt8]])
 
     static func check(_ run: RecipeCase) -> String? {
@@ -24,7 +25,7 @@ struct MirrorCopies: RecipeJudge {
     }
 
     private static func check(_ place: Scenario.Place, _ history: RecipeHistory) -> String? {
-        // A mirror takes over by writing the status as it is. Only then may it change anything.
+        // A mirror takes over by rewriting the status unchanged. Only after that may it change anything.
         let writes = history.writes.filter { $0.path == place.mirrorOutput }
         for (old, new) in zip(writes, writes.dropFirst()) where old.session != new.session && old.value != new.value {
             return "at \(new.zxid) session \(new.session) wrote past the fence of \(old.session)"

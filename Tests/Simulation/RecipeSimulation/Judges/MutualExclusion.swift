@@ -1,10 +1,10 @@
 import ConclaveCore
 
-/// At no zxid do two hold that exclude each other.
+/// Two conflicting holds never overlap at any zxid.
 ///
-/// A hold lasts from the state in which the client saw it to the transaction that removes its node. Only for a later hold of its
-/// own session does it end with its release. Source:
-/// `Safety.md`, S1 and, for readers and writers, the recipe for shared locks in ZooKeeper's documentation.
+/// A hold lasts from the state in which the client saw its grant until the transaction that removes its node. With
+/// respect to a later hold of the same session, it already ends with its release. Source: `Safety.md`, S1 and, for
+/// readers and writers, the recipe for shared locks in ZooKeeper's documentation.
 struct MutualExclusion: RecipeJudge {
     static let name = "S1: conflicting holders never overlap"
 

@@ -1,11 +1,12 @@
 import ConclaveCore
 import ConclaveSimulator
 
-/// A release wakes one waiter, whatever their number.
+/// A release wakes one waiter, however many are waiting.
 ///
-/// Of each contender's node the servers tell its owner and the one that stands behind it. Where readers wait together, and where
-/// leaders hand over, more may be told. That every waiter is woken at all shows in the healing phase, in which everybody must
-/// get a turn. Source: `Safety.md`, S8; ZooKeeper's recipe for locks, "herd effect".
+/// When a contender's node changes, the servers notify only its owner and its successor in the queue. They may notify
+/// more clients where readers wait together, and where leaders hand over. The healing phase checks that every waiter is
+/// woken at all, because each must get a turn in it. Source: `Safety.md`, S8; ZooKeeper's recipe for locks, "herd
+/// effect".
 struct NoHerd: RecipeJudge {
     static let name = "S8: a release wakes one waiter"
 
@@ -18,7 +19,8 @@ struct NoHerd: RecipeJudge {
                 let lives = run.history.lives(below: queue)
                 for life in lives {
                     guard let end = life.deleted, let told = run.told[life.path], told.count > 1 else { continue }
-                    // Whoever had left the queue by then may not have been able to say so.
+                    // Ignore waiters that had already left the queue, because they may have been unable to remove their
+                    // watches.
                     let woken = told.filter { session in
                         session != life.owner && lives.contains { $0.owner == session && $0.isThere(at: end) }
                     }

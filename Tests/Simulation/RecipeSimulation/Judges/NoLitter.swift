@@ -1,10 +1,10 @@
 import ConclaveCore
 import Recipes
 
-/// When all have come to an end, no node of theirs is left but those that the server will take away by itself.
+/// When all clients have finished, none of their nodes is left, except those that the servers will remove on their own.
 ///
-/// Every attempt has ended by a hold that was given up, by cancellation, by its deadline or by an error; sessions of
-/// killed clients are still to expire. Source: `Safety.md`, S7.
+/// By then every attempt has ended, with a released hold, a cancellation, its deadline or an error. The sessions of
+/// killed clients may not have expired yet. Source: `Safety.md`, S7.
 struct NoLitter: RecipeJudge {
     static let name = "S7: nothing is left behind"
 
@@ -12,13 +12,13 @@ struct NoLitter: RecipeJudge {
         for place in run.scenario.places {
             let lives = place.parents.flatMap { run.history.lives(below: $0) }
             for life in lives where life.deleted == nil {
-                // The members of a barrier may all die before the last one takes its sign away.
+                // The members of a barrier may all die before the last one removes the ready node.
                 if place.family == .doubleBarrier || place.breaks,
                     RecipeHistory.name(of: life.path) == DoubleBarrierNodes.readyName
                 {
                     continue
                 }
-                // The note of terms out of turn is needed until a younger term begins.
+                // The record of a hand-over is needed until a newer term begins.
                 if place.family == .election, RecipeHistory.name(of: life.path) == HandOver.recordName { continue }
                 if let marker = HoldMarker(RecipeHistory.name(of: life.path)) {
                     guard isLitter(marker, lives, run) else { continue }
@@ -33,7 +33,8 @@ struct NoLitter: RecipeJudge {
         return nil
     }
 
-    /// Whether a marker should have gone: its hold was given up, or never came to be, in a session that lives.
+    /// Whether a marker should have been removed, because its session is alive and its hold was released or never
+    /// granted.
     private static func isLitter(_ marker: HoldMarker, _ lives: [RecipeHistory.Life], _ run: RecipeCase) -> Bool {
         guard let node = lives.first(where: { $0.owner != .none && $0.path.contains(marker.id) }),
             run.livingSessions.contains(node.owner)

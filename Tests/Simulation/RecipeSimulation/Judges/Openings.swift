@@ -1,12 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// Whoever passes a gate does so after a moment at which it was open, and whoever has waited for a latch after so many had counted
-/// it down, each name once.
+/// A client passes a gate only if the gate was open at some moment of its wait. A wait for a latch ends only after
+/// enough clients have counted it down, and each name counts once.
 ///
-/// A client knows the state that it has seen last when it begins to wait and when it has been let through: in between the gate must
-/// have been open.
-/// Source: documentation of `Gate` and `CountDownLatch`.
+/// The client notes the newest state that it has seen when it begins to wait, and again when it is let through. The
+/// gate must have been open between those two states. Source: documentation of `Gate` and `CountDownLatch`.
 struct Openings: RecipeJudge {
     static let name = "gates and latches: nobody passes while they are closed"
 
@@ -38,10 +37,10 @@ struct Openings: RecipeJudge {
     }
 
     private static func latch(_ run: RecipeCase, _ place: Scenario.Place, _ waits: [RecipeJournal.Wait]) -> String? {
-        // Below a container that had the path before, counts were refused.
+        // Ignore the children of a container that had this path earlier, because counts were refused there.
         let made = run.history.lives(of: place.path).first { !$0.value.isEmpty }?.created ?? .zero
         let counted = run.history.lives(below: place.path).filter { $0.created > made }
-        // Nothing tells the new container of another recipe from a count.
+        // A latch cannot distinguish a new container of another recipe from a count.
         let strangers = run.scenario.neighbours.filter { RecipeHistory.parent(of: $0) == place.path }
             .count { run.history.lives(of: $0).contains { $0.created > made } }
         func count(at zxid: Zxid) -> Int { counted.count { $0.created <= zxid } }
@@ -55,7 +54,7 @@ struct Openings: RecipeJudge {
             guard let left = call.left, let until = call.until else { continue }
             let own = counted.filter { RecipeHistory.name(of: $0.path) == call.name }
             guard own.count == 1, own[0].created <= until else { return "\(call.name) was answered and did not count" }
-            // So many had counted when the answer was made, some time in between.
+            // The answer implies how many had counted. That must have been true at some time during the call.
             let then = place.meeting - left
             guard then <= count(at: until) + strangers, left <= max(0, place.meeting - count(at: call.from)) else {
                 return "\(call.name) was told that \(left) are left at \(until), and \(count(at: until)) had counted"

@@ -1,6 +1,7 @@
-/// A grant is given only on a node of the client's own session, which was there when it was seen.
+/// A client is granted a hold only on a node of its own session, and that node existed in the state that the client
+/// saw.
 ///
-/// Source: `Safety.md`, S6; CURATOR-498 and 696 show what happens without.
+/// Source: `Safety.md`, S6; CURATOR-498 and 696 show what happens without this guarantee.
 struct Ownership: RecipeJudge {
     static let name = "S6: the holder owns its node"
 

@@ -1,10 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// A queue with a limit has no more items than that and those of whoever put at the same time.
+/// A bounded queue exceeds its limit by at most the number of concurrent producers.
 ///
-/// Each producer looks whether there is room before it puts, so that each of them can be one item late. Tasks that share a
-/// queue object are one producer: their own items alone never exceed the limit. Source: documentation of `DistributedQueue`.
+/// Each producer checks for room before it puts, so each can add one item too many. Tasks that share a queue object
+/// count as one producer, and their own items alone never exceed the limit. Source: documentation of
+/// `DistributedQueue`.
 struct QueueBounds: RecipeJudge {
     static let name = "queue: a limit is kept to the number of producers"
 
@@ -12,7 +13,7 @@ struct QueueBounds: RecipeJudge {
         let actors = run.journals.count * run.scenario.actors
         for place in run.scenario.places {
             guard let capacity = place.capacity else { continue }
-            // At the end some items are put for each of those who wait, all at once.
+            // At the end of a run, several items are put at once for each waiting taker.
             let producers = actors * (1 + place.limit)
             let items = run.history.lives(below: place.path)
             for item in items {
@@ -27,7 +28,7 @@ struct QueueBounds: RecipeJudge {
     }
 
     private static func own(_ items: [RecipeHistory.Life], _ capacity: Int, _ run: RecipeCase) -> String? {
-        // What a cancelled take puts back is no new item, and does not wait for room.
+        // An item that a cancelled take puts back is not new, and does not wait for room.
         var known: Set<[UInt8]> = []
         let new = items.filter { known.insert($0.value).inserted }
         for item in new {

@@ -1,11 +1,13 @@
 import ConclaveCore
 import Recipes
 
-/// An item whose put was answered is in the queue once, any other at most once, until somebody is told that it is his: once.
+/// An item whose put was answered is in the queue exactly once, and any other item at most once. It stays there until
+/// it is handed to a taker, which happens once.
 ///
-/// Every item is like no other, by which it is known. An item that went although nobody was told has gone with a session that expired,
-/// or whose close reported it. What was taken for somebody who had left is back, as another node. What consumers finish with may come again if their answer
-/// was lost; they had claimed it. Source: documentation of `DistributedQueue`.
+/// Each item has a unique payload, by which it is recognised. An item may vanish without reaching a taker only if the
+/// taking session expired, or if the session's close reported the loss. An item that was taken for a caller who had
+/// already left is put back as a new node. An item that a consumer has finished may be delivered again if the answer
+/// was lost, and the consumer must have claimed it. Source: documentation of `DistributedQueue`.
 struct QueueOnce: RecipeJudge {
     static let name = "queue: an item is put once and taken once"
 
@@ -18,7 +20,7 @@ struct QueueOnce: RecipeJudge {
 
     private static func check(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
         let nodes = QueueNodes(items: place.path)
-        // Asked for single items only.
+        // The order of this dictionary is never used, so it cannot affect the result.
         var lives: [[UInt8]: [RecipeHistory.Life]] = [:]
         for life in run.history.lives(below: nodes.items) { lives[place.payload(of: life), default: []].append(life) }
         var taken: [[UInt8]: Int] = [:]
@@ -60,7 +62,8 @@ struct QueueOnce: RecipeJudge {
         run.history.lives(below: nodes.claims).contains { $0.deleted == item.deleted && $0.created != item.deleted }
     }
 
-    /// Whoever finishes with an item takes it out together with the claim on it, which must be the own one.
+    /// Checks that no session removes an item while another session has a claim on it. A consumer that finishes an item
+    /// removes it together with its own claim.
     private static func claims(_ run: RecipeCase, _ nodes: QueueNodes) -> String? {
         for life in run.history.lives(below: nodes.items) {
             guard let end = life.deleted else { continue }

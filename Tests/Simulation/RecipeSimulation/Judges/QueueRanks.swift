@@ -1,6 +1,7 @@
 import ConclaveCore
 
-/// A take passes over no more urgent item that was there before it began, and gets no item before its due time.
+/// A take never skips a more urgent item that was in the queue before the take began, and never returns an item before
+/// its due time.
 ///
 /// Source: documentation of `PriorityQueue` and `DelayQueue`.
 struct QueueRanks: RecipeJudge {

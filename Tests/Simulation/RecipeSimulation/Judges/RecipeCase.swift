@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Everything about one run that judges look at.
+/// All data of one run that the recipe judges examine.
 struct RecipeCase {
     typealias Hold = RecipeJournal.Hold
 
@@ -12,12 +12,12 @@ struct RecipeCase {
     let journals: [(journal: RecipeJournal, isAlive: Bool)]
     /// All holds, in the order in which they were granted.
     let holds: [Hold]
-    /// The same for the modes of holders that change them.
+    /// The modes of holders that upgrade or downgrade, in the order in which they were granted.
     let modes: [Hold]
-    /// Sessions in which somebody still lives at the end.
+    /// The sessions that a live client still uses at the end of the run.
     let livingSessions: Set<SessionID>
     let faults: FaultCounts
-    /// The sessions that were told of a change of a node by a watch on it. Asked for single nodes only.
+    /// For each path, the sessions whose watch on that node has fired. The order of this dictionary is never used.
     let told: [String: Set<SessionID>]
 
     init(_ testimony: Testimony<RecipeClient>, _ scenario: Scenario) {
@@ -40,7 +40,8 @@ struct RecipeCase {
 
     func holds(at place: Scenario.Place) -> [Hold] { holds.filter { $0.holding.path == place.path } }
 
-    /// When the node of a hold went, in the order of the ensemble; never if it was there at the end.
+    /// Returns the zxid at which the hold's node was deleted, or the highest zxid if the node was still there at the
+    /// end.
     func end(of hold: Hold) -> Zxid {
         history.life(of: hold.holding.node, created: hold.holding.token)?.deleted ?? Zxid(rawValue: .max)
     }
@@ -126,12 +127,12 @@ struct RecipeCase {
 }
 
 extension RecipeJournal.Hold {
-    /// Whether the same session had released it before the other one was granted.
+    /// Whether `next` belongs to the same session, which had released this hold before `next` was granted.
     func wasPassedOn(to next: Self) -> Bool {
         guard session == next.session, let end = endings.first, case .released = end.ending else { return false }
         return end.moment < next.moment
     }
 
-    /// Whether the two must never be at the same time.
+    /// Whether the two holds must never overlap.
     func excludes(_ other: Self) -> Bool { holding.excludes(other.holding) }
 }

@@ -2,23 +2,25 @@ import ClusterSimulation
 import ConclaveCore
 import ConclaveSimulator
 
-/// What became of every node, from the committed transactions: when it came, whose it was, when it went.
+/// The life of every node, rebuilt from the committed transactions: when it was created, who owned it, and when it was
+/// deleted.
 ///
-/// The transactions name the request; the records of the clients say what it was. A model of the tree carries it out.
+/// A transaction only identifies its request. The clients' records supply the request's content, and a model of the
+/// tree carries it out.
 struct RecipeHistory {
     struct Life {
         let path: String
         let owner: SessionID
         let created: Zxid
         let creator: SessionID
-        /// What it was made with.
+        /// The data with which the node was created.
         let value: [UInt8]
         /// `nil` if the node was there at the end.
         var deleted: Zxid?
         /// The session that deleted it.
         var deleter = SessionID.none
 
-        /// It was a container, and empty.
+        /// Whether the server removed the node because it was an empty container.
         var isRemovedByServer: Bool { deleted != nil && deleter == .none }
 
         var isPin: Bool { path.utf8.reversed().starts(with: ("/" + pinName).utf8.reversed()) }
@@ -43,10 +45,10 @@ struct RecipeHistory {
         let created: Zxid
     }
 
-    /// In the order in which they began.
+    /// All lives, in the order of their creation.
     private(set) var lives: [Life] = []
     private(set) var writes: [Write] = []
-    // Asked for single nodes only.
+    // These indices into `lives` are never iterated, so their order cannot affect the result.
     private var places: [NodeKey: Int] = [:]
     private var current: [String: Int] = [:]
     private var below: [String: [Int]] = [:]
@@ -103,22 +105,23 @@ struct RecipeHistory {
         }
     }
 
-    /// The node of that path that a transaction made.
+    /// Returns the node that the transaction `created` made at this path.
     func life(of path: String, created: Zxid) -> Life? {
         places[NodeKey(path: path, created: created)].map { lives[$0] }
     }
 
-    /// All that ever were below a node, in the order in which they came, except for pins and the nodes of neighbours.
+    /// Returns all children that a node ever had, in the order of their creation, except for pins and the nodes of
+    /// neighbouring recipes.
     func lives(below path: String) -> [Life] {
         (below[path] ?? []).map { lives[$0] }.filter { !neighbours.contains($0.path) && !$0.isPin }
     }
 
-    /// All that ever had this path, in the order in which they came.
+    /// Returns all nodes that ever had this path, in the order of their creation.
     func lives(of path: String) -> [Life] {
         (below[Self.parent(of: path)] ?? []).map { lives[$0] }.filter { $0.path == path }
     }
 
-    /// The nodes from below the root down to this one.
+    /// Returns the paths of all ancestors below the root, from the top down, followed by `path` itself.
     static func steps(to path: String) -> [String] { path == "/" ? [] : steps(to: parent(of: path)) + [path] }
 
     static func parent(of path: String) -> String {

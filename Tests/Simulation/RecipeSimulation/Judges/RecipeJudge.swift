@@ -5,7 +5,7 @@ protocol RecipeJudge {
     /// The promise in a few words, with its number in the safety statement.
     static var name: String { get }
 
-    /// - Returns: what is wrong, if something is.
+    /// - Returns: a description of the violation, or `nil` if the promise was kept.
     static func check(_ run: RecipeCase) -> String?
 }
 

@@ -1,9 +1,10 @@
 import ConclaveCore
 
-/// Whoever believes in the end that its instance is registered is right: the node stands, and is its session's.
+/// If a client believes in the end that its instance is registered, then the node exists and belongs to the client's
+/// session.
 ///
-/// Of two sessions that register the same instance the later one has it and the earlier one is told; what somebody removes is
-/// made again. Source: documentation of `ServiceRegistration`.
+/// If two sessions register the same instance, the later one wins and the earlier one is told. A node that another
+/// client removes is created again. Source: documentation of `ServiceRegistration`.
 struct Registrations: RecipeJudge {
     static let name = "services: who is said to be registered is"
 
@@ -14,7 +15,8 @@ struct Registrations: RecipeJudge {
                 guard isAlive, let look = journal.lastLook else { continue }
                 for (path, session) in journal.registrations
                 where session == journal.follower && RecipeHistory.parent(of: path) == place.path {
-                    // Then or later: others may go on behind the last look.
+                    // The node may exist at the last look or later, because other clients may still be active after
+                    // that look.
                     let stands = lives.contains {
                         $0.path == path && $0.owner == journal.session && $0.deleted.map { $0 > look } ?? true
                     }

@@ -2,11 +2,10 @@ import ConclaveCore
 import RecipeLayouts
 import Recipes
 
-/// A value that was said to be published is, once; each revision stands in the history; subscribers see each of those they
-/// are told as it was, in order, and in the end the last one.
+/// A value that was reported as published was published exactly once, and every revision has an entry in the history.
+/// Subscribers see only real revisions, in order, and eventually see the last one.
 ///
-/// Every publication has a value of its own, by which it is known. Source: documentation
-/// of `SharedConfiguration`.
+/// Every publication has a unique value, by which it is recognised. Source: documentation of `SharedConfiguration`.
 struct Revisions: RecipeJudge {
     static let name = "configuration: what is published is a revision once, and seen in order"
 

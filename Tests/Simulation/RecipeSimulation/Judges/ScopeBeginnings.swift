@@ -1,8 +1,8 @@
 import ConclaveCore
 import Recipes
 
-/// Also where somebody removes nodes, no body begins behind another session's contender, or on a node whose removal the client
-/// could have known.
+/// Even if nodes are removed by hand, no body begins while another session's conflicting contender is ahead of it, or
+/// on a node whose removal the client could have known of.
 ///
 /// Source: `Safety.md`, S1 and S6.
 struct ScopeBeginnings: RecipeJudge {

@@ -3,8 +3,8 @@ import ConclaveCore
 /// No scope returns success if its hold ended before its body did.
 ///
 /// A hold has ended when its window has closed, or when the removal of one of its nodes is committed. The answer to the
-/// release tells of a removal; a scope does not wait for a connection to get that answer, and a cancelled one
-/// waits for a second. Source: `Fencing.md`.
+/// release reveals such a removal. However, a scope without a connection does not wait for that answer, and a cancelled
+/// scope waits only for a second. Source: `Fencing.md`.
 struct ScopeOutcomes: RecipeJudge {
     static let name = "no scope returns success if its hold ended before its body did"
 
@@ -19,7 +19,7 @@ struct ScopeOutcomes: RecipeJudge {
         return nil
     }
 
-    /// A node of the hold that went before the body ended.
+    /// Returns a node of the hold that was deleted before the body ended.
     static func removed(_ scope: EndedScope, _ run: RecipeCase) -> RecipeHistory.Life? {
         scope.nodes.compactMap { run.history.life(of: $0, created: scope.token) }
             .first { !$0.isThere(at: scope.committed) }

@@ -1,8 +1,8 @@
 import ConclaveCore
 import Recipes
 
-/// A monitor calls a member suspect or dead only if it has had a connection for that long since the member's last beat,
-/// and gone only if its node has gone.
+/// A monitor calls a member suspect or dead only if the monitor has been connected for the required time since the
+/// member's last beat. It calls a member gone only if the member's node is gone.
 ///
 /// Source: documentation of `HeartbeatMonitor`.
 struct Silences: RecipeJudge {

@@ -1,8 +1,8 @@
-/// No id and no number of a command is given out twice. An id that is drawn after another one was returned is greater:
-/// from sequential nodes for all clients, in blocks for one object.
+/// No id and no command number is issued twice. An id that is requested after another one was returned is greater. With
+/// sequential nodes this holds across all clients, and with blocks it holds for each object.
 ///
-/// That numbers end with `sequenceExhausted` and no other error is judged by ``Program``. Source: documentation of
-/// `SequentialIDs` and `CommandChannel`.
+/// ``Program`` checks that running out of numbers fails with `sequenceExhausted` and no other error. Source:
+/// documentation of `SequentialIDs` and `CommandChannel`.
 struct UniqueNumbers: RecipeJudge {
     static let name = "ids: no number is given out twice, and numbers grow"
 
@@ -14,7 +14,7 @@ struct UniqueNumbers: RecipeJudge {
             if let (twice, _) = zip(numbers, numbers.dropFirst()).first(where: { $0 == $1 }) {
                 return "\(place.path) gave out \(twice) twice"
             }
-            // Of each source the lower id that was asked for last. Asked for single sources only.
+            // For each source, the most recently requested of the lower ids. This dictionary is never iterated.
             var latest: [UInt64: DrawnID] = [:]
             for id in ids.sorted(by: { $0.number < $1.number }) {
                 let source = place.family == .idBlocks ? id.source : 0

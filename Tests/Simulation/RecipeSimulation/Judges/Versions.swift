@@ -2,9 +2,10 @@ import ConclaveCore
 import RecipeLayouts
 import Recipes
 
-/// A version of a set of values is published whole, over the one that its publisher had read; who reads sees one version.
+/// A version of a set of values is published atomically, on top of the version that its publisher had read. A reader
+/// sees exactly one version.
 ///
-/// Each publication sets a value of its own, by which it is known. Source: documentation of `ConfigurationSet`.
+/// Each publication sets a unique value, by which it is recognised. Source: documentation of `ConfigurationSet`.
 struct Versions: RecipeJudge {
     static let name = "configuration sets: every version is published and read whole, over the one before"
 
@@ -23,7 +24,7 @@ struct Versions: RecipeJudge {
     }
 
     private static func versions(_ run: RecipeCase, _ place: Scenario.Place) -> [Version] {
-        // Asked for single transactions only.
+        // This dictionary is never iterated, so its order cannot affect the result.
         var values: [Zxid: [String: [UInt8]]] = [:]
         for write in run.history.writes {
             let version = RecipeHistory.parent(of: write.path)
@@ -31,7 +32,7 @@ struct Versions: RecipeJudge {
             values[write.zxid, default: [:]][RecipeHistory.name(of: write.path)] = write.value
         }
         return run.history.writes.filter { $0.path == place.path }.compactMap { write in
-            // The pointer is made empty.
+            // The pointer node is created empty, so its first write names no version.
             VersionName(String(decoding: write.value, as: UTF8.self)).map {
                 Version(zxid: write.zxid, number: Int($0.version), values: values[write.zxid] ?? [:])
             }

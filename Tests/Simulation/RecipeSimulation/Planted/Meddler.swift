@@ -2,9 +2,10 @@ import ConclaveCore
 import ConclaveWire
 import Recipes
 
-/// Stands between a client and its servers and changes what one of them says, as a planted mistake in a recipe would.
+/// Sits between a client and its servers and rewrites requests or replies, to reproduce the effect of a bug in a
+/// recipe.
 ///
-/// The product has no switch for mistakes: what it sees and sends is all that can be changed.
+/// The product has no switch for bugs, so only what it receives and sends can be changed.
 struct Meddler: Sendable {
     /// A request as the client meant it and as the server got it.
     private struct Asked: Sendable {
@@ -20,29 +21,29 @@ struct Meddler: Sendable {
     private var isGreeted = false
     private var asked = RingBuffer<Asked>()
 
-    // What it remembers of the session. Asked for single paths only.
+    // The following fields hold what the meddler remembers of the session.
     private var session = SessionID.none
     /// The nodes that this session has made.
     private var made: Set<String> = []
-    /// What writes were about that nobody has answered.
+    /// The paths of writes that were never answered.
     private var doubtful: Set<String> = []
     private var contenders: [String: [String]] = [:]
-    /// Watched in the place of another one.
+    /// Maps each path that is watched as a substitute to the path that the client wanted to watch.
     private var stoodInFor: [String: String] = [:]
     private var lastClaim: [UInt8] = []
     private var lastSynced = ""
     private var hasHeard = false
-    /// Whether a runner has gone since the last look at a record.
+    /// Whether a runner's node has been deleted since the client last checked the `done` record.
     private var wasWoken = false
 
-    /// `nil` for mistakes that are made elsewhere.
+    /// Returns `nil` for bugs that are not implemented on the wire.
     init?(_ bug: RecipeBug) {
         guard bug.isOnTheWire else { return nil }
         self.bug = bug
     }
 
     mutating func opened() {
-        // Whatever went unanswered.
+        // The requests of the previous connection that are still pending will never be answered.
         while let lost = asked.popFirst() { doubtful.formUnion(Self.changed(by: lost.meant)) }
         questions = FrameDecoder()
         answers = FrameDecoder()
@@ -72,7 +73,7 @@ struct Meddler: Sendable {
         return writer.bytes
     }
 
-    /// Asks for nothing in its place; the answer is made up.
+    /// A harmless request that replaces a suppressed one. The answer to the suppressed request is forged.
     private static var nothing: ClientRequest { .exists(path: .root, watch: false) }
 
     private mutating func changed(_ request: ClientRequest) -> ClientRequest {
@@ -125,7 +126,7 @@ struct Meddler: Sendable {
         }
     }
 
-    /// A create that succeeds, and leaves no node where it was meant to.
+    /// Redirects a create to another path, so that it succeeds without making the intended node.
     private static func elsewhere(_ create: CreateRequest) -> ClientRequest {
         var create = create
         (create.path, create.flags) = ("/out/elsewhere-", CreateMode.persistentSequential.flags)
@@ -233,14 +234,14 @@ struct Meddler: Sendable {
         }
     }
 
-    /// A sequence number near the end, as one that is far from it.
+    /// Lowers a sequence number near the maximum, so that the client does not notice that the numbers are running out.
     private static func lowered(_ result: MultiResult) -> MultiResult {
         guard case .created(let path, let stat) = result, let number = ContenderName(path)?.sequence, number > 2_000_000
         else { return result }
         return .created(path: "\(path.dropLast(10))\(number - 2_000_000)", stat: stat)
     }
 
-    /// A record in which one number is larger.
+    /// Returns the record with its `done` or `timeout` number increased by 500.
     private func misread(_ data: [UInt8]) -> [UInt8] {
         guard bug == .forgetsMissedTimes || bug == .waitsForCoordinator else { return data }
         let key = bug == .forgetsMissedTimes ? #""done":"# : #""timeout":"#
@@ -269,7 +270,7 @@ struct Meddler: Sendable {
         return made.filter { RecipeHistory.parent(of: $0) == parent }.map { RecipeHistory.name(of: $0) + "x" }.sorted()
     }
 
-    /// Whether a node is denied that is there.
+    /// Whether to report an existing node as missing.
     private mutating func takesForMissing(_ path: String) -> Bool {
         switch bug {
         case .repeatsUnasked: return doubtful.remove(path) != nil
@@ -277,7 +278,7 @@ struct Meddler: Sendable {
             return path.hasSuffix("/done")
                 && made.contains { $0.hasPrefix(Once.runnersPath(RecipeHistory.parent(of: path))) }
         case .takesLossForAbsence:
-            // Once after each lost connection.
+            // Do this once after each lost connection.
             defer { doubtful = [] }
             return !doubtful.isEmpty
         default: return false

@@ -1,112 +1,115 @@
-/// Mistakes that can be planted, one at a time, each of a kind that real libraries made.
+/// Bugs that can be planted, one at a time. Each is of a kind that real libraries have had.
 ///
-/// The product has no switch for them. Most are made on the wire (``Meddler``), which shows a recipe what it would have seen, or
-/// has it do what it would have done; the others by the program that uses the recipe.
+/// The product has no switch for them. Most are implemented on the wire by ``Meddler``, which changes what a recipe
+/// sees or sends to match what a recipe with the bug would have seen or sent. The others are implemented by the program
+/// that uses the recipe.
 package enum RecipeBug: String, CaseIterable, Sendable {
-    // In the queue.
-    /// Every waiter watches the first contender, so that each release wakes all.
+    // Bugs in waiting and contending.
+    /// Every waiter watches the first contender, so that each release wakes all waiters.
     case watchesFirst
-    /// That the predecessor has gone is taken for the grant, whoever else may wait.
+    /// A waiter treats the deletion of its predecessor as its grant, even if other contenders are still ahead of it.
     case takesEventForGrant
-    /// Whoever leaves a queue gives a receipt, also from the middle of it, after a loss, or for a node that is replaced.
+    /// Every contender that leaves a queue gives a receipt, even from the middle of the queue, after a loss, or for a
+    /// node that is replaced.
     case forgesReceipt
-    /// An event wakes nobody.
+    /// Watch events are dropped, so that no waiter is woken.
     case sleepsOn
-    /// A lease more than there are.
+    /// A semaphore grants one lease more than its limit.
     case takesLeaseTooMany
-    /// Nobody waits for writers.
+    /// Contenders do not wait for the writers of other sessions.
     case readsPastWriters
-    /// Who leads after others have led out of turn keeps its older term.
+    /// A candidate that leads after others have led out of turn keeps its older term.
     case keepsOldTerm
-    /// Whatever lock node is there after a lost answer counts as the own one (CURATOR-79, 498, 696).
+    /// After a lost answer, a client treats whichever lock node exists as its own (CURATOR-79, 498, 696).
     case takesLockOfOthers
 
-    /// Who comes after a hold that was lost does not wait.
+    /// The successor of a lost hold does not wait for the lock delay.
     case forgetsDelay
-    /// Of locks held together only the first is waited for.
+    /// A multi-lock waits only for the first of its locks.
     case looksAtOneLock
-    /// Versions are not checked, so that of two who have read the same both write.
+    /// Versions are not checked, so two clients that have read the same version both write.
     case writesBlindly
-    /// What went unanswered is done once more without asking whether it was done, or asking a server that need not have it yet.
+    /// A client repeats an unanswered write without checking whether it took effect, or after checking with a server
+    /// that may not have it yet.
     case repeatsUnasked
-    /// A consumer takes its item out of the queue whether it still has it or not.
+    /// A consumer removes its item from the queue, whether or not it still has the claim.
     case finishesBlindly
     /// A producer puts whether there is room or not.
     case ignoresRoom
-    /// Whoever comes to a barrier counts itself twice.
+    /// A client that arrives at a barrier counts itself twice.
     case countsItselfTwice
-    /// Whoever leaves a double barrier does not wait for the others.
+    /// A member that leaves a double barrier does not wait for the others.
     case leavesAtOnce
-    /// A request that failed with the connection is taken for the answer that there is no node.
+    /// A request that failed with the connection is mistaken for the answer that the node does not exist.
     case takesLossForAbsence
-    /// Who follows a group, or waits for others at a barrier, lists without a watch.
+    /// A client that follows a group, or waits at a barrier, lists the children without a watch.
     case listsWithoutWatch
-    /// A command that was begun before is given out as if it were not.
+    /// A command that was already begun is delivered again without being marked as repeated.
     case takesRepetitionForNew
-    /// Whoever was elected assigns shares also when its term is over.
+    /// An elected member still assigns shares after its term has ended.
     case assignsWithoutTerm
-    /// Who follows a value reads without a watch.
+    /// A client that follows a value reads it without a watch.
     case readsWithoutWatch
 
     // Schedules and agreements.
     /// A scheduler writes without its guard and without a version, so that one that has lost its duty still claims.
     case claimsBlindly
-    /// A scheduler that takes over counts from a later time than the last one that was dealt with.
+    /// A scheduler that takes over starts from a later time than the last due time that was handled.
     case forgetsMissedTimes
-    /// Who finds the time over aborts, whatever has been decided meanwhile.
+    /// A client that sees the timeout expire aborts the change, whatever has been decided meanwhile.
     case abortsBlindly
-    /// A vote is taken whatever the phase.
+    /// A vote is accepted in any phase.
     case votesLate
     /// Participants leave the timeout to the coordinator.
     case waitsForCoordinator
 
     // Once.
-    /// Who gets its turn does not look again whether the work is done.
+    /// A runner that gets its turn does not check again whether the work is done.
     case looksOnce
-    /// Who is woken takes the work for done.
+    /// A waiter that is woken assumes that the work is done.
     case takesWakingForDone
 
-    // The hold.
+    // Bugs in holding.
     /// A hold lasts longer than the servers keep its session (etcd #11456, CURATOR-206).
     case overstaysWindow
-    /// Guarded writes go without their guard.
+    /// Guarded writes are sent without their guard.
     case writesUnguarded
     /// A write that a server refuses by itself extends the hold window.
     case countsRefusals
 
-    // The end.
+    // Bugs in releasing and cleaning up.
     /// A removal whose answer is lost is not tried again (CURATOR-462, 315, 335).
     case cleansOnce
-    /// A cancelled attempt whose node has no name yet leaves it behind (kazoo #732, CURATOR-18).
+    /// An attempt that is cancelled before it knows its node's name leaves the node behind (kazoo #732, CURATOR-18).
     case leavesCancelled
-    /// The lock node is removed by name, whoever's it is by then.
+    /// The lock node is removed by name, even if it belongs to another holder by then.
     case removesByName
     /// A client closes its session without waiting for its repairs, so an interrupted take loses its item.
     case closesBeforeRepairs
 
-    // In the life of a service.
+    // Bugs that show in the runs of services.
     /// Lasting state is acknowledged in a container, which is removed with the last lock below it.
     case leavesContainer
     /// A server tells a client a longer timeout than its session has; planted in the servers.
     case tellsLongerTimeout
     /// A downgrade gives up the hold of its scope, whose body goes on.
     case downgradeEndsScope
-    /// A release that finds its node gone says nothing, so that the scope returns success.
+    /// A release does not report that its node was already gone, so the scope returns success.
     case ignoresLostHold
-    /// Ids do not notice that the counter of their node has stopped.
+    /// The id generator does not notice that its node's counter has stopped at the maximum.
     case repeatsLastNumber
-    /// A monitor takes the time in which it had no connection for silence.
+    /// A monitor counts the time in which it had no connection as a member's silence.
     case countsOutage
     /// A worker that ends leaves no record.
     case dropsLastReport
     /// Items are taken in the order of their arrival, whatever their priority or their due time.
     case ignoresRank
-    /// A member that goes does not break the barrier.
+    /// A member that leaves does not break the barrier.
     case missesDepartures
 }
 
 extension RecipeBug {
-    /// Whether ``Meddler`` makes it.
+    /// Whether ``Meddler`` implements the bug.
     var isOnTheWire: Bool {
         switch self {
         case .takesLeaseTooMany, .ignoresRoom, .leavesAtOnce, .takesRepetitionForNew, .writesUnguarded,
@@ -117,7 +120,7 @@ extension RecipeBug {
         }
     }
 
-    /// Whether it is looked for in the runs of services.
+    /// Whether the runs of services search for the bug.
     package var isOfServices: Bool {
         switch self {
         case .leavesContainer, .tellsLongerTimeout, .downgradeEndsScope, .ignoresLostHold, .repeatsLastNumber,
@@ -127,7 +130,7 @@ extension RecipeBug {
         }
     }
 
-    /// The recipes in which the mistake can be made.
+    /// The recipes in which the bug can occur.
     package var families: [RecipeFamily] {
         switch self {
         case .watchesFirst, .takesEventForGrant, .countsRefusals: [.lock, .election]
@@ -156,7 +159,7 @@ extension RecipeBug {
         case .overstaysWindow, .writesUnguarded, .cleansOnce, .leavesCancelled:
             [.lock, .firstCome, .readWrite, .election]
         case .takesLeaseTooMany: [.semaphore]
-        // These four are looked for among all recipes: the ordinary runs of services must find them.
+        // These four bugs are searched for among all recipes, because the ordinary runs of services must find them.
         case .leavesContainer, .tellsLongerTimeout, .downgradeEndsScope, .ignoresLostHold: RecipeFamily.ofServices
         case .repeatsLastNumber: [.ids]
         case .countsOutage: [.heartbeats]

@@ -1,8 +1,9 @@
-/// Recipes that have state, such as queues and ids: a service makes them once and keeps them.
+/// Keeps the recipe objects that have state, such as queues and id generators. A service creates them once and reuses
+/// them.
 ///
-/// Confined like ``ClientProcess``.
+/// Like ``ClientProcess``, this class is used only by the thread that runs the simulation.
 final class KeptObjects: @unchecked Sendable {
-    // Asked for single paths only.
+    // These dictionaries are never iterated, so their order cannot affect the run.
     private var shared: [String: AnyObject] = [:]
     private var idle: [String: [AnyObject]] = [:]
 

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// What a participant has done about a change, or a coordinator was told.
+/// A step that a participant has taken for a change, or the decision that a coordinator was told.
 struct ChangeStep: Sendable {
     enum Kind: Sendable {
         case preparing, prepared, committing, aborting, carriedOut
@@ -11,7 +11,7 @@ struct ChangeStep: Sendable {
 
     /// The node of the change.
     let path: String
-    /// `nil` for the coordinator.
+    /// The name of the participant, or `nil` for the coordinator.
     let name: String?
     let kind: Kind
 }
@@ -20,11 +20,12 @@ struct ChangeStep: Sendable {
 struct DecisionWait: Sendable {
     let id: String
     let token: UInt64
-    /// By its own clock.
+    /// When the change times out, by the participant's own clock.
     let end: Instant
 }
 
-/// Takes its time, and fails now and then. The value of a change is its timeout.
+/// A participant whose steps take a random time and occasionally fail. The value of a change is its timeout in
+/// milliseconds.
 private struct Party: AgreementParticipant {
     let program: Program
     let place: Scenario.Place
@@ -64,7 +65,7 @@ private struct Party: AgreementParticipant {
 }
 
 extension Play {
-    /// Where there are more clients than names, some stand by for others.
+    /// Returns the names of the participants. If there are more clients than names, some clients stand by for others.
     private func names(at place: Scenario.Place) -> [String] {
         (0..<min(scenario.clients, place.meeting)).map { "p\($0)" }
     }
@@ -76,7 +77,7 @@ extension Play {
             as: party.name, party, concurrency: place.limit == 1 ? 2 : 64)
     }
 
-    /// A coordinator that is cancelled is, for the others, one that has died at that step.
+    /// Proposes a change. To the participants, a cancelled coordinator looks like one that died at that step.
     func propose(_ place: Scenario.Place) async {
         let names = Array(names(at: place).dropLast(program.chance { $0.index(below: min(2, scenario.clients)) }))
         await dismiss(at: place.path + "/participants/" + names[0])
@@ -85,7 +86,7 @@ extension Play {
         let decision = await impatiently { _ in
             try await agreement.propose("\(timeout)", id: id, to: names, timeout: .milliseconds(timeout))
         }
-        // One that has left does not flood the others with more.
+        // A coordinator that has given up waits, so that it does not flood the participants with more changes.
         guard let decision else {
             await program.pause(timeout)
             return

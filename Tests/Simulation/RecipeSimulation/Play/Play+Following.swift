@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Whoever follows something, or takes part in it, for as long as the session lives.
+/// The tasks that follow a recipe, or take part in it, for as long as the session lives.
 extension Play {
     func follow(_ place: Scenario.Place) async {
         _ = await judged {
@@ -44,7 +44,7 @@ extension Play {
         }
     }
 
-    /// Goes on after errors, as a service does that is started again.
+    /// Carries out the commands of a channel. It resumes after errors, like a service that is restarted.
     private func carryOut(_ place: Scenario.Place) async {
         let channel = CommandChannel(sessions, at: place.path)
         // A client that was killed comes back under its name.
@@ -82,7 +82,7 @@ extension Play {
         return true
     }
 
-    /// Registers an instance. Whoever is replaced comes back a few times.
+    /// Registers an instance. If the registration is replaced, the client registers again, up to a few times.
     private func register(_ place: Scenario.Place) async {
         let services = Services<Int64>(sessions, at: RecipeHistory.parent(of: place.path))
         let id = "s\(program.chance { $0.index(below: place.limit) })"
@@ -117,7 +117,7 @@ extension Play {
 struct CommandNodes {
     let commands: String
     let clients: String
-    /// What the commands change: one child for each client and command.
+    /// The node on which commands have their effect. It gets one child for each client and command.
     let effects: String
 
     init(at path: String) {
@@ -139,6 +139,6 @@ struct PartitionNodes {
         assignment = path + "/assignment"
     }
 
-    /// More than there are members, so that each has one at least.
+    /// There are more shares than members, so that each member has at least one.
     static let shares = (0..<7).map { "p\($0)" }
 }

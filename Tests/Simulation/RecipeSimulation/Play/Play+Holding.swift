@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Whoever holds something: uses it, hands it over, gives it up.
+/// The workloads that acquire a hold, use it, and then hand it over or release it.
 extension Play {
     func lock(_ place: Scenario.Place) async {
         let isTry = isTry()
@@ -44,7 +44,7 @@ extension Play {
         }
     }
 
-    /// Some of the locks that are held together, at least one, in their order.
+    /// Returns a random, non-empty selection of a multi-lock's paths, in their order.
     func some(of place: Scenario.Place) -> [String] {
         program.chance { random in
             let paths = place.members.filter { _ in random.chance(perMille: 600) }
@@ -73,7 +73,7 @@ extension Play {
         guard let term, let term else { return }
         await keep(term.hold, place) { number in
             if !program.isFinishing, program.chance({ $0.chance(perMille: scenario.handsOverPerMille) }) {
-                // Whatever only a leader may do has to stop before.
+                // Work that only a leader may do must stop before the hand-over.
                 program.retire(number)
                 await handOver(term, in: election)
             }
@@ -102,7 +102,7 @@ extension Play {
     }
 
     func join(_ place: Scenario.Place) async {
-        // Some are there to the end, for whoever follows the group.
+        // Some members stay until the end, so that the group's followers have members to see.
         let stays = program.chance { $0.chance(perMille: 100) }
         let name = stays ? "stays-\(program.runtime.random())" : "m\(program.chance { $0.index(below: place.limit) })"
         let isTry = isTry()
@@ -121,7 +121,7 @@ extension Play {
 
     // MARK: Holding
 
-    /// Acts as holder for a while, unless the hold ends before, and gives it up.
+    /// Acts as the holder for a while, or until the hold ends, and then releases the hold.
     ///
     /// - Parameter release: gets the hold's number in the journal.
     func keep(
@@ -151,14 +151,14 @@ extension Play {
         }
     }
 
-    /// Does what only a holder may do, if this one believes that it holds.
+    /// Does something that only a holder may do, provided that this client believes that it holds.
     private func use(_ hold: Hold, _ place: Scenario.Place) {
         guard place.family.isFenced, hold.isHeld else { return }
         let token = hold.token.zxid
         var writer = ByteWriter()
         writer.writeInt64(token.rawValue)
         let bytes = writer.bytes
-        // Between looking whether one holds and writing, a thread may stall for as long as it likes.
+        // A thread may stall for any length of time between checking its hold and writing.
         let stall = program.chance { $0.chance(perMille: 300) ? $0.magnitude(1...2_000) : 0 }
         switch program.chance({ $0.below(3) }) {
         case 0:
@@ -177,7 +177,7 @@ extension Play {
                 _ = await judged { try await client.setData(at: place.bareOutput, to: bytes) }
             }
         default:
-            // Something outside, which takes its time.
+            // Use a resource outside the ensemble, which the request reaches after a delay.
             program.process.tell { world in
                 let arrival = world.time + world.random.magnitude(1...2_000) * 1_000_000
                 program.journal.uses.append(.init(path: place.path, token: token, arrival: arrival))

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Those who wait for each other: at barriers, gates and latches.
+/// The workloads in which clients wait for each other: barriers, gates and latches.
 extension Play {
     // MARK: Barriers
 
@@ -19,7 +19,8 @@ extension Play {
         guard let member = await arrive(at: path, isPatient: isPatient, { try await barrier.enter(timeout: $0) }) else {
             return
         }
-        // That it has opened may have come as an event which does not name the state.
+        // The client may have learned of the opening from an event that carries no zxid, so read once to get the
+        // current zxid.
         let hasSeen = (try? await client.exists(path)) != nil
         let number = program.journal.passages.count
         program.journal.passages.append(
@@ -56,7 +57,7 @@ extension Play {
 
     private func breaks(_ place: Scenario.Place) -> Bool { place.breaks && program.planted != .missesDepartures }
 
-    /// Waits at a barrier, and notes if that is broken.
+    /// Waits at a barrier, and records in the journal if the barrier breaks.
     private func arrive<Value: Sendable>(
         at path: String, as identity: String = "", isPatient: Bool,
         _ wait: @escaping @Sendable (Duration?) async throws -> Value
@@ -72,7 +73,8 @@ extension Play {
         return isPatient ? await judged { try await noting(nil) } : await impatiently(noting)
     }
 
-    /// As many others as are needed come, and go when nobody waits any more. One is enough to break a barrier.
+    /// Runs enough extra members to open the barrier. They are cancelled once no client is waiting. One extra member is
+    /// enough to break a barrier.
     private func accompany(_ place: Scenario.Place, _ other: @escaping @Sendable () async -> Void) async {
         await withDiscardingTaskGroup { group in
             for _ in 1..<(place.breaks ? 2 : place.meeting) { group.addTask { await other() } }
@@ -103,7 +105,7 @@ extension Play {
                 await wait(at: place) { try await latch.wait(timeout: $0) }
             }
         }
-        // Some by a name that others count by too, some by one of their own.
+        // Half of the counts use a name that other clients use too, and the rest use a unique name.
         let name = program.chance { $0.chance(perMille: 500) ? "name-\($0.index(below: place.meeting))" : nil }
         await countDown(latch, place, as: name)
     }

@@ -9,7 +9,7 @@ extension Play {
         let queue = queue(at: place)
         let isTry = isTry()
         let dice = program.chance { $0.below(100) }
-        // In a run of scopes the consumers go on by themselves.
+        // In a run of scopes, the consumers run as separate tasks, so the actors only produce.
         if dice < 50 || scenario.situation == .scoped {
             await program.relieved({ await makeRoom(place, queue) }) { await put(place, queue, isTry: isTry) }
         } else if dice < 75 {
@@ -30,12 +30,13 @@ extension Play {
     func queue(at place: Scenario.Place) -> DistributedQueue<[UInt8]> {
         let limit = program.planted == .ignoresRoom ? nil : place.capacity
         let make = { DistributedQueue<[UInt8]>(sessions, at: place.path, limit: limit, deliveries: nil) }
-        // At the end of the numbers an object that is new there must find out by itself.
+        // Some runs near the end of the sequence numbers use a new object each time, which must discover the end by
+        // itself.
         let isKept = scenario.situation != nil && (scenario.situation != .aged || place.limit > 2)
         return isKept ? objects.object(at: place.path, make) : make()
     }
 
-    /// Puts an item that no other is like.
+    /// Puts an item with a unique payload.
     private func put(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>, isTry: Bool) async {
         var writer = ByteWriter()
         writer.writeInt64(Int64(truncatingIfNeeded: program.runtime.random()))
@@ -61,7 +62,7 @@ extension Play {
         await keep(delivery.hold, place, resources: [item]) { _ in
             switch program.chance({ $0.below(10) }) {
             case 0..<7:
-                // The work is done; before it says so the consumer may stall.
+                // The work is done, but the consumer may stall before it reports that.
                 if program.chance({ $0.chance(perMille: 300) }) {
                     await program.pause(program.chance { $0.magnitude(1...2_000) })
                 }
@@ -69,19 +70,19 @@ extension Play {
                 program.journal.takes.append(.init(path: place.path, payloads: [delivery.item], isByConsumer: true))
             case 7: _ = await judged { try await delivery.giveBack() }
             case 8: _ = await judged { try await delivery.giveBack(after: .milliseconds(20)) }
-            // Dropped, as by a program that forgets it.
+            // Drop the delivery, as a program would that forgets about it.
             default: break
             }
         }
     }
 
-    /// At the end there are items for whoever waits for one.
+    /// At the end of the run, puts items for the clients that are waiting for one.
     private func relieve(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>) async {
         guard await !isAnybodyWaiting(in: QueueNodes(items: place.path).putters, place) else { return }
         for _ in 0..<place.limit { await put(place, queue, isTry: true) }
     }
 
-    /// And room for whoever waits for that.
+    /// At the end of the run, takes an item to make room for the producers that are waiting.
     private func makeRoom(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>) async {
         guard place.capacity != nil, await !isAnybodyWaiting(in: QueueNodes(items: place.path).takers, place),
             let item = try? await queue.tryTake()
@@ -89,7 +90,9 @@ extension Play {
         program.journal.takes.append(.init(path: place.path, payloads: [item]))
     }
 
-    /// Tries pass those who wait. Where both sides wait they must serve each other, or the two reliefs would do so for ever.
+    /// Whether a client is waiting in this line of a bounded queue. Non-blocking calls overtake waiting clients. If
+    /// both producers and takers wait, they must serve each other, or `relieve` and `makeRoom` would feed each other
+    /// for ever.
     private func isAnybodyWaiting(in line: String, _ place: Scenario.Place) async -> Bool {
         guard place.capacity != nil, let names = try? await client.children(of: line).names else { return false }
         return !names.isEmpty

@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// What the schedulers of a place were told.
+/// The settings of the schedulers at one place.
 struct ScheduleSetting {
     static let intervalMilliseconds: Int64 = 100
 
@@ -12,7 +12,7 @@ struct ScheduleSetting {
     let attempts: Int
 
     init(_ place: Scenario.Place) {
-        // Clocks jump by up to a day, which nobody could catch up with.
+        // Catching up is limited, because clocks jump by up to a day and no scheduler could make up for that.
         missed =
             place.limit <= 2
             ? .catchUp(within: .seconds(10)) : place.limit == 3 ? .join : .skip(after: .milliseconds(60))
@@ -31,11 +31,11 @@ struct JobRun: Sendable {
     var hasEnded = false
 }
 
-/// What a job or a participant throws when it does not feel like it.
+/// The error with which a job or a participant fails at random.
 struct Reluctance: Error {}
 
 extension Play {
-    /// Is a scheduler: stopped and started again now and then, and in the end until nothing is overdue.
+    /// Runs a scheduler, which is stopped and restarted now and then. At the end it runs until nothing is overdue.
     func keepSchedule(_ place: Scenario.Place) async throws {
         let setting = ScheduleSetting(place)
         let schedule = Schedule(
@@ -65,7 +65,7 @@ extension Play {
         await program.pause(program.chance { $0.magnitude(1...250) })
         try Task.checkCancellation()
         if !program.isFinishing {
-            // Beside the job, so that some come after its end.
+            // Write in a separate task, so that some writes arrive after the job has ended.
             program.aside {
                 _ = await judged { try await run.guarded([.setData(place.runOutput, Array("\(run.token)".utf8))]) }
             }
@@ -74,15 +74,15 @@ extension Play {
         if program.chance({ $0.chance(perMille: 100) }) { throw Reluctance() }
     }
 
-    /// Returns when every time has been dealt with that was due when it was called.
+    /// Returns once every time that was due at the moment of the call has been handled.
     private func untilCaughtUp(_ schedule: Schedule) async {
         var target = Int64.max
         while !isOver, !Task.isCancelled {
-            // Whatever fails is asked again.
+            // Errors are ignored, because the loop repeats the calls.
             if let now = try? await client.setData(at: Self.beatPath, to: []).mtime {
                 target = min(target, now)
                 let status = try? await schedule.status()
-                // Its operator may have died.
+                // The operator that paused the schedule may have died.
                 if status?.pausedMilliseconds != nil { try? await schedule.resume() }
                 if let status, status.nextMilliseconds ?? 0 > target, !status.isRunRequested { return }
             }
@@ -94,7 +94,7 @@ extension Play {
     func operateSchedule(_ place: Scenario.Place) async {
         await dismiss(at: Schedule.schedulersPath(place.path))
         guard program.chance({ $0.below(3_000) < scenario.restMilliseconds }) else { return }
-        // What fails has happened or not; the judge reads which.
+        // A call that fails may or may not have taken effect. The judge reads the outcome from the history.
         if program.chance({ $0.chance(perMille: 500) }) {
             program.journal.runRequests += 1
             try? await Schedule.runNow(sessions, at: place.path)
@@ -105,7 +105,7 @@ extension Play {
         }
     }
 
-    /// Now and then an operator deletes the node of whoever is on duty.
+    /// Now and then deletes the node of the contender that is on duty, as an operator might.
     func dismiss(at lock: String) async {
         guard program.chance({ $0.below(8_000) < scenario.restMilliseconds }) else { return }
         _ = await judged {

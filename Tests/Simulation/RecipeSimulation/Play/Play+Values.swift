@@ -3,9 +3,10 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Those who change what others follow: counters, values, sets of values, trees, commands, registrations.
+/// The workloads that change what other clients follow: counters, values, sets of values, trees, commands and
+/// registrations.
 extension Play {
-    /// Each addition has an amount of its own, by which it is known in the counter's history.
+    /// Adds to a counter. Each addition has its own amount, by which it is recognised in the counter's history.
     func count(_ place: Scenario.Place) async {
         let number = program.journal.additions.count
         let amount = Int64(truncatingIfNeeded: program.runtime.random() >> 24) | 1
@@ -21,7 +22,7 @@ extension Play {
         program.journal.additions[number].isOver = true
     }
 
-    /// Each publication has a value of its own.
+    /// Publishes a unique value.
     func publish(_ place: Scenario.Place) async {
         let number = program.journal.publications.count
         let last = program.journal.sightings.last { $0.path == place.path }?.revision.version ?? 0
@@ -50,7 +51,8 @@ extension Play {
         var number = 0
         let new = await judged {
             try await set.update { draft in
-                // Once more whenever somebody was faster: each time another attempt.
+                // This closure runs again whenever another client was faster. Each run is recorded as a separate
+                // attempt.
                 let before = draft.values
                 if program.chance({ $0.chance(perMille: 200) }) { draft.remove("k\(program.chance { $0.below(4) })") }
                 try draft.set("k\(program.chance { $0.below(4) })", to: unique())
@@ -82,7 +84,7 @@ extension Play {
         }
     }
 
-    /// Not many: every client carries out each.
+    /// Occasionally publishes a command. There are few commands, because every client carries out each of them.
     func order(_ place: Scenario.Place) async {
         let rate: Int64 = scenario.situation == .aged ? 500 : 50
         guard program.journal.orders.count < 15, program.chance({ $0.chance(perMille: rate) }) else { return }
@@ -93,13 +95,13 @@ extension Play {
         program.journal.orders[number].number = await impatiently { try await channel.publish(data, timeout: $0) }
     }
 
-    /// Somebody who removes registrations by hand.
+    /// Occasionally removes a registration, as an operator might.
     func meddle(_ place: Scenario.Place) async {
         guard program.chance({ $0.chance(perMille: 50) }) else { return }
         _ = try? await client.delete(place.path + "/s\(program.chance { $0.index(below: place.limit) })")
     }
 
-    /// Somebody who removes the node of an elected member by hand.
+    /// Occasionally removes the node of the elected member, as an operator might.
     func depose(_ place: Scenario.Place) async {
         guard program.chance({ $0.chance(perMille: 100) }) else { return }
         let assigner = PartitionNodes(at: place.path).assigner

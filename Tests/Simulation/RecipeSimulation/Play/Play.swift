@@ -3,15 +3,15 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// What goes on in one session of a client: actors who attempt, hold, use and release, and followers beside them.
+/// The workload of one client session. Its actors acquire, use and release recipes, while other tasks follow recipes.
 struct Play: Sendable {
     let program: Program
-    /// One session, or one after the other.
+    /// A single session, or an `EnsembleClient` that replaces each session with the next.
     let sessions: any SessionSource
     let objects = KeptObjects()
 
     var client: ZooKeeperClient { sessions.session }
-    /// Whether nothing more can be asked.
+    /// Whether no further requests can be made.
     var isOver: Bool { scenario.isLasting ? program.process.isDead : client.state.isOver }
     var scenario: Scenario { program.scenario }
 
@@ -20,7 +20,7 @@ struct Play: Sendable {
         self.sessions = sessions
     }
 
-    /// Ends with the session.
+    /// Runs the workload until the session ends.
     func run() async {
         guard await prepare() else { return }
         await withDiscardingTaskGroup { group in
@@ -40,7 +40,7 @@ struct Play: Sendable {
         }
     }
 
-    /// Makes the nodes that holders write to.
+    /// Creates the nodes that holders write to.
     private func prepare() async -> Bool {
         for path in scenario.places.flatMap(\.outputs) + [Self.beatPath] {
             while true {
@@ -59,7 +59,7 @@ struct Play: Sendable {
 
     static var beatPath: String { "/out/beat" }
 
-    /// A write now and then, so that healing is noticed also while all wait.
+    /// Writes regularly, so that the simulator notices the cluster's recovery even while all actors are waiting.
     private func beat() async {
         while await program.pause(500), !isOver {
             _ = try? await client.setData(at: Self.beatPath, to: [])
@@ -78,7 +78,7 @@ struct Play: Sendable {
         }
     }
 
-    /// At the end asks for the newest state, so that whatever there was to be told until then has been told.
+    /// At the end of the run, syncs with the leader, so that every notification up to that state has been delivered.
     private func lookOnce() async {
         while await program.pause(60_000) {}
         while !isOver {
@@ -86,15 +86,16 @@ struct Play: Sendable {
             let client = client
             guard (try? await client.sync(Self.beatPath)) != nil else { continue }
             let look = program.lastAnswer
-            // Whoever comes back under the name of one who was killed begins only when that one's session has ended.
+            // A client that returns under the name of a killed client begins only after the old session has ended, so
+            // retry until its work is done.
             guard await hasCarriedOutAll(), await hasFinishedAgreements(), !client.state.isOver else { continue }
             program.journal.lastLook = look
-            // With another session it looks again.
+            // If this session ends, look again with the next one.
             for await state in client.states where state.isOver { break }
         }
     }
 
-    /// Ends the session in order, after its time, whoever holds.
+    /// Closes the session cleanly after a random time, even if it still has holds.
     private func endInTime() async {
         guard !scenario.isLasting, let longest = scenario.sessionMilliseconds else { return }
         let time = program.chance { 500 + $0.magnitude(500...longest) }
@@ -145,7 +146,7 @@ struct Play: Sendable {
         case .changingLock: await ModeWorkload(play: self, place: place).run()
         case .priorityQueue, .delayQueue: await RankedQueueWorkload(play: self, place: place).run()
         case .progress: await ProgressWorkload(play: self, place: place).work()
-        // Members and monitors go on by themselves.
+        // Members and monitors run as separate tasks.
         case .heartbeats: break
         case .lock, .delayedLock, .firstCome, .readWrite, .semaphore, .multiLock: await lock(place)
         case .election where scenario.isEmbedded: await runSingleton(place)
@@ -171,7 +172,7 @@ struct Play: Sendable {
         }
     }
 
-    /// Does something that has no end of its own, and cancels it when the session or the run comes to its end.
+    /// Runs work that never ends by itself, and cancels it when the session or the run ends.
     func untilTheEnd(_ work: @escaping @Sendable () async -> Void) async {
         await program.busy {
             await withDiscardingTaskGroup { group in
@@ -182,12 +183,12 @@ struct Play: Sendable {
         }
     }
 
-    /// Whether an attempt is a try.
+    /// Draws whether the next attempt is non-blocking.
     func isTry() -> Bool { program.chance { $0.chance(perMille: scenario.triesPerMille) } }
 
-    /// Runs an attempt whose caller loses patience now and then: by a deadline, or by cancellation.
+    /// Runs an attempt that its caller sometimes abandons, through a timeout or through cancellation.
     ///
-    /// - Returns: `nil` if it failed.
+    /// - Returns: `nil` if the attempt failed.
     func impatiently<Value: Sendable>(_ attempt: @escaping @Sendable (Duration?) async throws -> Value) async -> Value?
     {
         guard scenario.limitsEveryWait || program.chance({ $0.chance(perMille: scenario.withdrawsPerMille) }) else {
@@ -200,7 +201,7 @@ struct Play: Sendable {
         }
         let task = Task(executorPreference: program.process) { await judged { try await attempt(nil) } }
         program.aside {
-            // At the end everybody is to get what is waited for.
+            // Once the run is ending, nothing is cancelled any more: every waiter must get what it waits for.
             guard await program.pause(patience) else { return }
             task.cancel()
             await closeAfterCancellation()
@@ -208,7 +209,8 @@ struct Play: Sendable {
         return await task.value
     }
 
-    /// What comes of it; `nil` if it failed, for a reason that the faults of the run explain.
+    /// Returns the attempt's result, or `nil` if it threw. An error that the faults of the run cannot explain fails the
+    /// run.
     func judged<Value>(_ attempt: () async throws -> Value) async -> Value? {
         do {
             return try await attempt()

@@ -4,13 +4,13 @@ import ConclaveSimulator
 import ConclaveSystem
 import Recipes
 
-/// The program of one simulated process: sessions one after another, and in each whatever the scenario has in store.
+/// The program of one simulated process. It opens one session after another, and runs the scenario's workload in each.
 ///
-/// It also notes for the judges what its holders believe: from outside, by what the recipes tell any program.
+/// It also records for the judges what its holders believe, using only what the recipes tell any program.
 ///
-/// Confined like ``ClientProcess``.
+/// Like ``ClientProcess``, this class is used only by the thread that runs the simulation.
 final class Program: @unchecked Sendable {
-    /// A hold that nobody has heard the end of.
+    /// A hold whose end has not been reported yet.
     private struct LiveHold {
         let number: Int
         let ending: @Sendable () -> RecipeJournal.Ending?
@@ -20,7 +20,7 @@ final class Program: @unchecked Sendable {
     let scenario: Scenario
     let planted: RecipeBug?
     private let servers: Int
-    /// Of the present session.
+    /// The runtime of the current session.
     private(set) var runtime: SimulatedRuntime
     private let replica: SimulatedReplica?
     var journal: RecipeJournal
@@ -28,23 +28,23 @@ final class Program: @unchecked Sendable {
 
     private var main: Task<Void, Never>?
     private var client: ZooKeeperClient?
-    /// In the place of one session after the other.
+    /// The client that replaces its own sessions. If the scenario has one, it is used in place of `client`.
     private var ensemble: EnsembleClient?
     private var liveHolds: [LiveHold] = []
-    /// Those whose holders have stopped whatever only holders may do.
+    /// The numbers of the holds whose holders have stopped acting on them.
     private var retired: Set<Int> = []
-    /// What the window was last time.
+    /// The end of the hold window when it was last recorded.
     private var believedUntil = Instant.start
     private var isReleased = false
     private(set) var isFinishing = false
     private var hasTime = true
-    /// What goes on that has an end.
+    /// The number of running tasks that must end before the client has finished.
     private var tasks = 0
-    /// Members who stay as long as their session.
+    /// The memberships that are kept until their session ends.
     private var kept: [Membership] = []
-    /// Those who pause only to pass the time.
+    /// The signals that end the current calls of `pause(_:)` early.
     private var pauses: [OneShot<Void>] = []
-    /// The wall clock may have been set back since.
+    /// The latest time that the wall clock has shown. The clock may have been set back since.
     private(set) var latestWallMilliseconds = Int64.min
 
     init(_ scenario: Scenario, planted: RecipeBug?, process number: Int, servers: Int) {
@@ -97,13 +97,13 @@ final class Program: @unchecked Sendable {
         (client, ensemble) = (nil, nil)
     }
 
-    /// Nothing new is begun; whoever waits for something is to get it.
+    /// Ends the workload. No new attempts begin, but every waiter must still get what it waits for.
     func finish() {
         isFinishing = true
         endPauses()
     }
 
-    /// Nobody has a reason to let more time pass, in this session at least.
+    /// Ends all pauses, and makes later pauses return at once, at least for this session.
     func endPauses() {
         hasTime = false
         for pause in pauses { pause.fire(()) }
@@ -113,7 +113,7 @@ final class Program: @unchecked Sendable {
     /// A client that is closing its session has stopped following, so it has to look again with its next one.
     var isFinished: Bool { isFinishing && !isReleased && journal.lastLook != nil && isAtRest }
 
-    /// Nothing is left to do but to follow, and nothing is left to be told.
+    /// Whether only followers are still running, and no request or timer is pending.
     private var isAtRest: Bool { tasks == 0 && process.isIdle && awaitsNoServer }
 
     private var awaitsNoServer: Bool {
@@ -158,7 +158,7 @@ final class Program: @unchecked Sendable {
         }
     }
 
-    /// The same with one client for all sessions.
+    /// Runs the workload with one `EnsembleClient` for all sessions.
     private func live(with hosts: String, _ options: ZooKeeperClient.Options) async {
         if replica?.endPredecessor(through: SessionAccess(servers: hosts, options: options)) == true {
             journal.count("restarts with a session file")
@@ -174,7 +174,7 @@ final class Program: @unchecked Sendable {
         }
     }
 
-    /// What the next session runs on; the last one has ended.
+    /// Creates the runtime for the next session, after the previous session has ended.
     private func nextRuntime() -> SimulatedRuntime {
         believe()
         if scenario.isLasting, journal.session != .none { journal.replacedSessions += 1 }
@@ -196,10 +196,11 @@ final class Program: @unchecked Sendable {
 
     /// The newest state that the client has seen.
     var lastAnswer: Zxid { runtime.witness.lastAnswer }
-    /// The same over all its sessions.
+    /// The newest state that the client has seen in any of its sessions.
     var newestAnswer: Zxid { runtime.witness.newestAnswer }
 
-    // What no process knows: for the judges, and for workloads that keep in step with each other.
+    // The last committed zxid. No real process could know this or the true time. Both are for the judges, and for
+    // workloads that keep in step with each other.
     var lastCommitted: Zxid { process.world.view.lastCommitted }
     var trueMilliseconds: Int64 { process.world.time / 1_000_000 }
 
@@ -209,7 +210,7 @@ final class Program: @unchecked Sendable {
         return moment
     }
 
-    /// Does something that has an end, for which everybody waits when the run comes to its own.
+    /// Runs work that ends by itself, and makes the end of the run wait for it.
     func busy<Value>(_ work: () async throws -> Value) async rethrows -> Value {
         tasks += 1
         defer { tasks -= 1 }
@@ -218,7 +219,7 @@ final class Program: @unchecked Sendable {
 
     func keep(_ member: Membership) { kept.append(member) }
 
-    /// Begins something that goes on by itself, and has an end.
+    /// Starts work in a separate task, and makes the end of the run wait for it.
     func aside(_ work: @escaping @Sendable () async -> Void) {
         tasks += 1
         Task(executorPreference: process) { [self] in
@@ -230,8 +231,9 @@ final class Program: @unchecked Sendable {
     /// Waits a moment before something that has failed is tried again.
     func rest() async { await busy { try? await process.sleep(until: process.now.advanced(byMilliseconds: 20)) } }
 
-    /// Lets time pass.
-    /// - Returns: false if no more time is to pass: the session or the run comes to its end, or the task was cancelled.
+    /// Sleeps for the given time.
+    /// - Returns: `false` if the caller should stop, because the session or the run is ending or the task was
+    ///   cancelled.
     @discardableResult
     func pause(_ milliseconds: Int64) async -> Bool {
         guard hasTime else { return false }
@@ -249,14 +251,15 @@ final class Program: @unchecked Sendable {
         return hasTime && !Task.isCancelled
     }
 
-    /// Does something that can end only with others' help, who come when the run comes to its end.
+    /// Runs work that can end only with the help of other clients. Once the run is ending, `relief` is called
+    /// repeatedly to provide that help.
     func relieved<Value>(
         _ relief: @escaping @Sendable () async -> Void, _ work: () async -> Value
     ) async -> Value {
         let helper = Task(executorPreference: process) { [self] in
             while await pause(60_000) {}
             while !Task.isCancelled {
-                // Who helps may wait for others in turn: then others come.
+                // A helper may itself have to wait for others, so it is replaced with a new one after two seconds.
                 await withTaskGroup(of: Void.self) { group in
                     group.addTask { await relief() }
                     group.addTask { [process] in
@@ -272,7 +275,7 @@ final class Program: @unchecked Sendable {
         return await work()
     }
 
-    /// Reports an error that no fault around the program explains.
+    /// Fails the run if no injected fault can explain the error.
     func judge(_ error: any Error) {
         guard let error = error as? ZooKeeperError, !process.isDead, planted == nil else { return }
         switch error.code {
@@ -280,7 +283,7 @@ final class Program: @unchecked Sendable {
         case .sequenceExhausted where scenario.situation == .aged: journal.count("calls beyond the last number")
         case .nodeExists where scenario.situation == .aged:
             process.tell { $0.fail("numbers end with sequenceExhausted", "\(error)") }
-        // These two refuse a node that somebody else has made.
+        // Latches and gates refuse a node that another recipe has created.
         case .dataInconsistency
         where scenario.places.contains { $0.isShared && [.latch, .gate].contains($0.family) && $0.path == error.path }:
             journal.count("gates and latches refused")
@@ -291,7 +294,7 @@ final class Program: @unchecked Sendable {
         }
     }
 
-    /// When the time of a change is over, a participant that is awake waits for nobody but its servers.
+    /// Checks that, after a change has timed out, a running participant waits for nothing but its servers.
     private func checkWaits() {
         guard let late = decisionWaits.first(where: { $0.end < process.now }), process.nextDeadline > process.now,
             awaitsNoServer
@@ -308,7 +311,7 @@ final class Program: @unchecked Sendable {
     func granted(_ holding: Holding, by session: SessionID, _ ending: @escaping @Sendable () -> RecipeJournal.Ending?)
         -> Int
     {
-        // Whatever the new hold excludes must have been told by now (S9).
+        // The end of every hold that conflicts with the new one must have been reported by now (S9).
         noteEndings()
         if let replica {
             journal.count(
@@ -328,7 +331,7 @@ final class Program: @unchecked Sendable {
         return number
     }
 
-    /// From now on nobody acts as holder, whatever becomes of the hold.
+    /// Records that the holder stops acting on a hold from now on, whatever becomes of the hold.
     func retire(_ number: Int) {
         retired.insert(number)
         process.tell { stopBelieving(number, $0) }
@@ -346,7 +349,8 @@ final class Program: @unchecked Sendable {
         liveHolds.removeAll { !journal.holds[$0.number].endings.isEmpty }
     }
 
-    /// Notes what holders may believe from now on: until the window ends by the own clock, asleep or awake.
+    /// Records until when the holders may believe in their holds: until the hold window ends on the process's own
+    /// clock, whether or not the process is paused.
     private func believe() {
         noteEndings()
         let session = runtime.witness.session

@@ -2,22 +2,22 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveSystem
 
-/// The threads of one simulated process: the tasks of a client's program and the client's loop, run piece by piece by whoever
-/// simulates.
+/// Stands in for the threads of one simulated process. The simulator runs the tasks of the client's program and the
+/// work of the client's event loop one job at a time.
 ///
-/// Pieces that are ready at the same time run in an order drawn from the seed, as threads might run them. Between two events
-/// everything stands still, so that equal seeds give equal runs.
+/// Jobs that are ready at the same time run in an order drawn from the seed, as threads might run them. Nothing runs
+/// between two events, so equal seeds give equal runs.
 ///
-/// Safe without locks: a process is only told something by the one thread that runs its simulation.
+/// This class is safe without locks, because only the thread that runs the simulation uses it.
 final class ClientProcess: TaskExecutor, @unchecked Sendable {
     private struct Sleeper {
         let until: Instant
         let bell: OneShot<Void>
     }
 
-    /// The world while the process is told something; else a place where nobody hears it.
+    /// The simulation's world while the process handles an event, and a muted world at other times.
     private(set) var world = World.nowhere()
-    /// It was killed, or the run is over: what is left is only to come to an end.
+    /// Whether the process was killed or the run is over. Its remaining tasks then only wind down.
     private(set) var isDead = false
     private var isRunning = false
     private var lastMoment = Instant.start
@@ -26,14 +26,14 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
     private var work = RingBuffer<@Sendable () -> Void>()
     private var sleepers: [Sleeper] = []
 
-    /// More pieces for one event are a program that never rests.
+    /// A program that runs this many jobs for one event is assumed never to become idle.
     private static let limit = 100_000
 
     // MARK: From the simulation
 
-    /// Tells the process something and lets it run until all of it waits.
+    /// Delivers an event, and runs the process until all of its tasks are waiting.
     ///
-    /// - Parameter afterwards: looks at what has come of it.
+    /// - Parameter afterwards: inspects the result, while the world is still available.
     func enter(_ world: inout World, _ event: () -> Void, afterwards: () -> Void) {
         swap(&world, &self.world)
         isRunning = true
@@ -45,7 +45,7 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
         swap(&world, &self.world)
     }
 
-    /// Lets what is left come to an end without a world: every wait is over.
+    /// Lets the remaining tasks run to their end without a world. Every sleep returns at once.
     func die(_ farewell: () -> Void) {
         isDead = true
         isRunning = true
@@ -80,10 +80,10 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
         for sleeper in due { sleeper.bell.fire(()) }
     }
 
-    /// When the first who sleeps is to be woken.
+    /// The earliest time at which a sleeping task must be woken.
     var nextDeadline: Instant { sleepers.lazy.map(\.until).min() ?? .distantFuture }
 
-    /// Nobody sleeps.
+    /// Whether no task is sleeping.
     var isIdle: Bool { sleepers.isEmpty }
 
     // MARK: From the program
@@ -109,6 +109,6 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
         }
     }
 
-    /// What the program has to say to the simulation.
+    /// Gives the program access to the simulation's world.
     func tell(_ words: (inout World) -> Void) { words(&world) }
 }

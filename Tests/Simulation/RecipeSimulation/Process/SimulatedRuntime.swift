@@ -5,9 +5,10 @@ import ConclaveSession
 import ConclaveSimulator
 import ConclaveSystem
 
-/// What a real client runs on in the simulator: the process's tasks, the run's clocks and chance, the simulated network.
+/// The runtime of a real client in the simulator. It provides the process's tasks, the run's clocks and random numbers,
+/// and the simulated network.
 ///
-/// Confined like ``ClientProcess``.
+/// Like ``ClientProcess``, this class is used only by the thread that runs the simulation.
 final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     /// The client's present connection, or the attempt to get it.
     private struct Line {
@@ -20,7 +21,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     /// The replica that this runtime belongs to, if the client is embedded.
     weak var replica: SimulatedReplica?
     private(set) var witness: WireWitness
-    /// The session, once it has begun and until it is over.
+    /// The session's driver, from the start of the session until its end.
     private(set) var driver: SessionDriver?
     /// The server of the latest connection attempt.
     private(set) var host = 0
@@ -82,7 +83,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
         if let id { driver?.checked(id) }
     }
 
-    /// The process is no more.
+    /// Tells the driver that its process has died.
     func abandon() { driver?.loopEnded() }
 
     // MARK: From the client
@@ -131,7 +132,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     func awaitWritable() {
-        // The room may have come before the wish for it.
+        // The link may have drained before the client asked to be told.
         guard let line, !isFull else { return }
         submit { [self] in if self.line?.link == line.link { driver?.becameWritable() } }
     }
@@ -146,7 +147,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
         wakesAt = .distantFuture
     }
 
-    /// Sends as a socket does: all of it, a part, or nothing while too much is on its way.
+    /// Sends as a socket does: all of the bytes, only some of them, or none while too much is in flight.
     fileprivate func send(_ bytes: [UInt8], from offset: Int, on link: Link) -> TransferResult {
         guard line?.link == link else { return .bytes(bytes.count - offset) }
         var sent = bytes.count - offset
@@ -167,7 +168,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
 
 private final class SimulatedConnection: ClientConnection {
     private let link: Link
-    // Asked only by the client, which lives as long.
+    // Only the client uses this connection, and the client lives as long as its runtime.
     private let runtime: SimulatedRuntime
 
     init(_ link: Link, of runtime: SimulatedRuntime) {

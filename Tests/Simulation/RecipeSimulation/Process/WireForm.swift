@@ -2,11 +2,11 @@ import ClusterSimulation
 import ConclaveCore
 import ConclaveWire
 
-/// What goes over the wire in the words of the model of the tree.
+/// Translates wire requests and replies into the terms of the tree model.
 enum WireForm {
     typealias Model = TreeModel<[UInt8]>
 
-    /// What a request asks of the tree; `nil` if it asks for nothing there.
+    /// Returns the request in the terms of the model, or `nil` if the model does not cover it.
     static func tree(_ request: ClientRequest) -> Model.Request? {
         switch request {
         case .create(let create):
@@ -25,10 +25,10 @@ enum WireForm {
                 })
         case .exists(let path, _): return .exists(path.text)
         case .getData(let path, _): return .get(path.text)
-        // Without facts, as among several reads.
+        // The answer has no stat, just like a list of children in a bundle.
         case .getChildren(let path, _): return .bundle([.children(path.text)])
         case .getChildren2(let path, _, nil): return .children(path.text)
-        // Which of the children are listed is judged by the grants that come of it.
+        // The listed children are not compared with the model. The grants that result from them are checked instead.
         case .getChildren2(let path, _, _): return .exists(path.text)
         case .sync(let path): return .sync(path.text)
         case .getACL, .setACL, .ping, .reconfig, .checkWatches, .removeWatches, .auth, .sasl, .setWatches,
@@ -38,7 +38,7 @@ enum WireForm {
         }
     }
 
-    /// What a read also sets a watch on.
+    /// Returns the watch that a read sets, if any.
     static func watch(_ request: ClientRequest) -> TreeWatchKey? {
         switch request {
         case .exists(let path, watch: true), .getData(let path, watch: true):
@@ -74,7 +74,7 @@ enum WireForm {
         }
     }
 
-    /// A container's facts name an owner that is no session.
+    /// Converts a stat. The stat of a container has a special owner that is not a session.
     private static func facts(_ stat: Stat) -> TreeStat {
         var facts = TreeStat(stat)
         if facts.owner.rawValue == Int64.min { facts.owner = .none }

@@ -3,25 +3,25 @@ import ConclaveCore
 import ConclaveSimulator
 import ConclaveWire
 
-/// Reads along what a client and its servers say to each other, and keeps a record of it for the judges.
+/// Decodes the traffic between a client and its servers, and records it for the judges.
 struct WireWitness: Sendable {
     typealias Model = TreeModel<[UInt8]>
 
-    /// A request whose answer is to come.
+    /// A request that has not been answered yet.
     private struct Asked: Sendable {
         let xid: Int32
         let request: ClientRequest
-        /// Its place in the record, if it has one.
+        /// The request's index in the record, if it is recorded.
         let operation: Int?
     }
 
-    /// A watch that the server has, or is to have again.
+    /// A watch that the server has, or that the client will register again after reconnecting.
     private struct Armed: Sendable {
         let number: Int
         let key: TreeWatchKey
-        /// Set on a node that was not there.
+        /// Whether the watch was set on a node that did not exist.
         let isExistence: Bool
-        /// The connection on which it was set has gone, and no other has been asked to take it over.
+        /// Whether the watch's connection was lost, and the client has not yet registered the watch on a new one.
         var isLapsed = false
     }
 
@@ -29,14 +29,15 @@ struct WireWitness: Sendable {
     private(set) var answeredWrites = 0
     /// The newest state that an answer has shown to the present session.
     private(set) var lastAnswer = Zxid.zero
-    /// The same with events.
+    /// The newest state that an answer or an event has shown to the present session.
     private(set) var seen = Zxid.zero
-    /// What that was before the last bytes came.
+    /// The value of `seen` before the most recent bytes arrived.
     private(set) var seenBefore = Zxid.zero
-    /// What `lastAnswer` is for all sessions of the process.
+    /// The newest state that an answer has shown to any session of the process.
     private(set) var newestAnswer = Zxid.zero
     private(set) var session = SessionID.none
-    /// The number of the connection on which a server has greeted the client; `nil` while there is none.
+    /// The number of the connection on which the client has received a connect response, or `nil` while it is
+    /// disconnected.
     private(set) var connection: Int?
     private var greetings = 0
 
@@ -48,7 +49,7 @@ struct WireWitness: Sendable {
     private var armed: [Armed] = []
     private var lapsedAt: UInt64 = 0
 
-    /// Goes on with the same record for another session of the same process.
+    /// A witness for the next session of the same process, which continues the same record.
     var continued: WireWitness {
         var next = WireWitness()
         next.record = record
@@ -69,8 +70,8 @@ struct WireWitness: Sendable {
         lapsedAt = world.moment()
         for index in armed.indices {
             armed[index].isLapsed = true
-            // Whatever came and went in between nobody tells.
-            // Nor does a node whose counter has stopped show that it has new children.
+            // No event reports a node that is created and deleted while the client is disconnected. Nor does a node
+            // whose counter has stopped show that it has gained children.
             let key = armed[index].key
             if armed[index].isExistence || key.isOnChildren && AgedNodes.stops(key.path) {
                 record.excuse(watch: armed[index].number)
@@ -103,11 +104,12 @@ struct WireWitness: Sendable {
         switch request {
         case .setWatches(let watches): return rearmed(watches)
         case .ping, .auth: return
-        // The client's own question, which is about no node.
+        // The client sends this read by itself, and it concerns no real node.
         case .exists(PingConfirmation.path, _): return
         default: break
         }
-        // Watches are armed again before anything else is asked: the others nobody wants any more.
+        // A client registers its watches again before any other request, so it has abandoned those that are still
+        // lapsed.
         for watch in armed where watch.isLapsed { record.end(watch: watch.number, moment: lapsedAt) }
         armed.removeAll(where: \.isLapsed)
         var operation: Int?
@@ -129,7 +131,7 @@ struct WireWitness: Sendable {
         }
     }
 
-    /// The client lets go of watches; type 1 stands for those on children, 2 for those on data, 3 for all.
+    /// Records that the client removes watches. Type 1 means watches on children, 2 those on data, and 3 both.
     private mutating func disarm(_ path: String, _ type: Int32, _ world: inout World) {
         for watch in armed where watch.key.path == path && type & (watch.key.isOnChildren ? 1 : 2) != 0 {
             record.end(watch: watch.number, moment: world.moment())
@@ -166,13 +168,13 @@ struct WireWitness: Sendable {
         guard let asked = asked.popFirst(), asked.xid == header.xid else {
             return world.fail("answers come in the order of questions", "answer \(header.xid) of session \(session)")
         }
-        // The events of the session's own close may arrive in the same bytes as a grant, which does not rest on them.
+        // The events of the session's own close may arrive in the same bytes as a grant, which does not depend on them.
         if asked.request.operation == .closeSession, header.error == .ok, seen == header.zxid {
             seen = Zxid(rawValue: seen.rawValue - 1)
         }
         // A server gives these refusals by itself, without a transaction.
         if header.error == .invalidACL || header.error == .throttled { return }
-        // That the session is over says nothing about the tree.
+        // An error that reports the end of the session says nothing about the tree.
         guard let operation = asked.operation, header.error != .sessionExpired, header.error != .sessionMoved else {
             return
         }

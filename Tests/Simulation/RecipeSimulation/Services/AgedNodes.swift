@@ -9,7 +9,8 @@ import Recipes
 
 /// Nodes that have given out nearly all of their sequence numbers. The servers of a service begin with them.
 enum AgedNodes {
-    /// - Parameter atTheEnd: just before the counter stops, instead of just before the margin that recipes keep.
+    /// - Parameter atTheEnd: whether the node's counter is just below its maximum. Otherwise it is just below the
+    ///   safety margin that recipes keep.
     static func path(of family: RecipeFamily, atTheEnd: Bool) -> String {
         "/aged/\(family.rawValue)-\(atTheEnd ? "end" : "margin")"
     }
@@ -25,10 +26,10 @@ enum AgedNodes {
         return counters
     }()
 
-    /// Whether a run takes the node's counter to its end, where it stays.
+    /// Whether a run can take the node's counter to its maximum, where it stops.
     static func stops(_ path: String) -> Bool { counters[path] ?? 0 > ContenderName.lastSequence }
 
-    /// A disk whose first snapshot has them.
+    /// A disk whose first snapshot contains the aged nodes.
     static let disk: SimulatedDisk = {
         var recovery = Recovery(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data")
         var empty = TreeLoader(options: TreeOptions(), keepingRecent: 0)
@@ -69,7 +70,7 @@ enum AgedNodes {
     }
 }
 
-/// The model of the tree, with the aged nodes in it. Runs whose servers lack them never ask for them.
+/// The model of the tree, including the aged nodes. In runs whose servers lack these nodes, no client asks for them.
 package struct RecipeModel: ReferenceModel {
     package typealias Tree = TreeModel<[UInt8]>
 

@@ -3,20 +3,20 @@ import ConclaveSimulator
 
 /// The circumstances in which a service uses a recipe. Each run of `simulate --services` has one.
 enum Situation: Sendable {
-    /// On a path of its own.
+    /// The recipe has a path of its own.
     case alone
     /// Lasting state above, below or at the path of a recipe whose nodes are containers.
     case nested
-    /// Holds are taken by scopes such as `withLock`. In half of the runs somebody removes their nodes.
+    /// Holds are taken by scopes such as `withLock`. In half of the runs, their nodes are also removed by hand.
     case scoped
-    /// Many tasks on each client; at locks also contenders of other libraries.
+    /// Each client runs many tasks. At locks, some contenders behave like those of other libraries.
     case crowded
     /// Many tasks on each client call faster than they can be served, and nearly all of them soon give up.
     case overloaded
     /// The path has given out nearly all of its sequence numbers.
     case aged
 
-    /// Those that are tried; the more often one stands here, the more runs it gets.
+    /// Returns the situations that are tried for a recipe. One that is listed more often gets more runs.
     static func all(of family: RecipeFamily) -> [Situation] {
         switch family {
         case .configuration, .semaphoreLimit, .latch, .gate: [.nested]
@@ -74,7 +74,7 @@ extension Scenario {
             patienceMilliseconds = random.between(10...200)
         case .aged:
             places[0].path = AgedNodes.path(of: place.family, atTheEnd: random.chance(perMille: 500))
-            // Nobody can put an item for those who wait in the end.
+            // Once the numbers are used up, no item can be put for the clients that still wait at the end.
             limitsEveryWait = place.isQueueOfItems
         }
     }
@@ -88,7 +88,8 @@ extension Scenario {
     /// Puts lasting state and a recipe that makes containers into one subtree.
     private mutating func nest(_ place: Place, _ random: inout SeededRandom) {
         let base = place.path
-        // Groups and barriers take every child for a member; the nodes of the others are told from contenders.
+        // Groups and barriers take every child for a member, whereas these recipes can tell their contenders from other
+        // nodes.
         let queueing: [RecipeFamily] = [.lock, .election, .readWrite]
         var lasting = place
         var neighbour = Place(family: random.pick(queueing), name: "neighbour", limit: place.limit)

@@ -4,7 +4,8 @@ import ConclaveSimulator
 import ConclaveSystem
 import Recipes
 
-/// A contender of another library, or of an earlier release: it lists after every event, and leaves without a word.
+/// A contender of another library, or of an earlier release. It lists the queue after every event, and leaves without a
+/// receipt.
 struct ForeignLockWorkload: Sendable {
     let play: Play
     let place: Scenario.Place
@@ -38,7 +39,8 @@ struct ForeignLockWorkload: Sendable {
         released.fire(())
     }
 
-    /// `nil` if there is no parent yet, or the session is in doubt.
+    /// Waits for the lock and returns the contender's node, or `nil` if there is no parent yet or the session is in
+    /// doubt.
     private func contend(as prefix: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> CreatedNode? {
         do {
             let own = try await client.create(place.path + "/" + prefix, mode: .ephemeralSequential)

@@ -12,7 +12,7 @@ struct Suspicion: Sendable {
     let seenAt: Zxid
 }
 
-/// Every client is a member that beats and hangs now and then, and a monitor of all members.
+/// Every client is both a member, which sends beats and occasionally hangs, and a monitor of all members.
 struct HeartbeatWorkload: Sendable {
     let play: Play
     let place: Scenario.Place

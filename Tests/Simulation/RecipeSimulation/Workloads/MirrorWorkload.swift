@@ -9,7 +9,8 @@ struct MirrorWorkload: Sendable {
     let place: Scenario.Place
 
     private var program: Program { play.program }
-    /// The first one stays. The second one goes and comes, once the mirror's node exists.
+    /// The roots of the mirrored subtrees. The first is never deleted. The second is deleted and created again, once
+    /// the mirror's node exists.
     private var roots: [String] { [place.path + "/a", place.path + "/b"] }
     private var writer: String { place.mirrorOutput + "/writer" }
 
@@ -26,7 +27,8 @@ struct MirrorWorkload: Sendable {
             case 6..<8: try await client.create(path + "/brief", value, mode: .ephemeral)
             case 8..<11: try await client.setData(at: path, to: value)
             case 11..<15: try await client.transaction([.setData(roots[0], value), .setData(path, value)])
-            // In half of the runs: a mirror that is deposed often reads everything, and hardly needs its events.
+            // Depose the mirror in only half of the runs, because a mirror that is deposed often rereads everything and
+            // hardly needs its events.
             case 15 where place.limit > 2: try await client.delete(writer)
             default:
                 guard path != roots[0], try await client.exists(place.mirrorOutput) != nil else { return }
@@ -72,7 +74,7 @@ struct MirrorWorkload: Sendable {
         }
     }
 
-    /// Nobody here makes a mistake that the mirror should refuse.
+    /// Fails the run if the mirror refuses or stops, because this workload does nothing that the mirror should refuse.
     private func judge(_ error: any Error) {
         let isExpected = (error as? SubtreeMirror.Interruption).map {
             $0.isTransient || $0.cause.isCancellation || $0.cause.code == .closed

@@ -3,10 +3,10 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// Readers and writers that change their mode, in a scope and by handle.
+/// Readers and writers that change their mode, both in a scope and through a handle.
 ///
-/// Each is noted as a reader from its grant to its end, and as a writer besides for as long as it is one. So no other
-/// writer may come between its modes.
+/// Each holder is recorded as a reader from its grant to its end, and also as a writer for as long as it is one. The
+/// judges therefore allow no other writer between its modes.
 struct ModeWorkload: Sendable {
     let play: Play
     let place: Scenario.Place
@@ -16,7 +16,7 @@ struct ModeWorkload: Sendable {
 
     private enum Start: CaseIterable { case reader, writer, upgradable }
 
-    /// What a holder looks at. Confined like ``ClientProcess``.
+    /// The grant that a holder consults. Like ``ClientProcess``, this class is used only by the simulation's thread.
     private final class Belief: @unchecked Sendable {
         var grant: LockGrant
         var isOver = false

@@ -6,11 +6,11 @@ import Recipes
 /// A call of `Once.run`.
 struct OnceCall: Sendable {
     let path: String
-    /// One for each time that its body began.
+    /// One fencing token for each time that the body began.
     var tokens: [Zxid] = []
-    /// Whether the body has come to its end, neither failed nor cancelled.
+    /// Whether the body ran to its end without failing or being cancelled.
     var isFinished = false
-    /// What the call has returned, and what the ensemble had committed by then, which no process knows.
+    /// The call's result, and the last zxid that the ensemble had committed by then, which no process knows.
     var hasDone: Bool?
     var committed = Zxid.zero
 }
@@ -36,7 +36,7 @@ struct OnceWorkload: Sendable {
                 program.journal.onceCalls[number].hasDone = hasDone
                 program.journal.onceCalls[number].committed = program.lastCommitted
             } catch is Reluctance {
-                // The next one tries.
+                // The body has failed, so the next runner tries.
             }
         }
     }

@@ -31,7 +31,8 @@ struct ProgressWorkload: Sendable {
         ProgressBoard(play.sessions, at: place.path, interval: .milliseconds(100), keepingFinished: 1_000)
     }
 
-    /// Not many, and each under a name of its own: every console shows all of them at every change.
+    /// Occasionally runs a worker under a unique name. There are few workers, because every console shows all of them
+    /// at every change.
     func work() async {
         guard program.journal.work.count < 6, program.chance({ $0.chance(perMille: 300) }) else { return }
         let name = "w\(program.runtime.random())"
@@ -50,7 +51,7 @@ struct ProgressWorkload: Sendable {
                 if fails { throw Failure() }
             }
         }
-        // A client that is being closed cuts its workers short, also in their last moment.
+        // A client that is being closed cuts its workers short, even at their last moment.
         if hasFinished == nil, let number = program.journal.work.firstIndex(where: { $0.name == name }) {
             program.journal.work[number].state = .failed
         }

@@ -9,11 +9,12 @@ struct RankedTake: Sendable {
     let payload: [UInt8]
     /// The newest state that the client had seen when it began to take.
     let from: Zxid
-    /// The latest time that the taker's wall clock had ever shown when it got the item.
+    /// The latest time that the taker's wall clock had shown up to the moment at which it got the item.
     let wallMilliseconds: Int64
 }
 
-/// Producers and takers of priority queues and delay queues. An item ends with its priority or its due time.
+/// Producers and takers of priority queues and delay queues. The last eight bytes of an item are its priority or its
+/// due time.
 struct RankedQueueWorkload: Sendable {
     let play: Play
     let place: Scenario.Place
@@ -58,7 +59,8 @@ struct RankedQueueWorkload: Sendable {
             .init(path: place.path, payload: payload, from: from, wallMilliseconds: program.latestWallMilliseconds))
     }
 
-    /// With an object that earlier takes have used: what they have read ahead must not mislead this one.
+    /// Takes with an object that earlier takes have used, to check that what they read ahead does not mislead this
+    /// take.
     private func take(isTry: Bool, _ timeout: Duration?) async throws -> [UInt8]? {
         let (sessions, path, objects) = (play.sessions, place.path, play.objects)
         if program.planted == .ignoresRank {

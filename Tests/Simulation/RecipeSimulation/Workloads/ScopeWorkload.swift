@@ -8,11 +8,11 @@ import Recipes
 struct EndedScope: Sendable {
     let nodes: [String]
     let token: Zxid
-    /// What the client had seen when the body began: before the bytes that came last, and with them.
+    /// The newest state that the client had seen when the body began, without and with the bytes that arrived last.
     let seen: (before: Zxid, after: Zxid)
-    /// What the hold said at the end of the body.
+    /// Whether the hold reported `isHeld` at the end of the body.
     let wasHeld: Bool
-    /// What the ensemble had committed by then, which no process knows.
+    /// The last zxid that the ensemble had committed at the end of the body, which no process knows.
     let committed: Zxid
     /// The connection that the client had then.
     let connection: Int?
@@ -20,8 +20,8 @@ struct EndedScope: Sendable {
     var outcome = Outcome.other
 
     enum Outcome: Equatable, Sendable {
-        /// - Parameter isAnswered: whether the scope could wait for the answer to the release: the connection lasted, and a
-        ///   cancelled caller was not kept for longer than it waits.
+        /// - Parameter isAnswered: whether the scope could wait for the answer to its release. It could if the
+        ///   connection lasted and, for a cancelled caller, the answer came within the time that such a caller waits.
         case success(isAnswered: Bool)
         case holdLost
         case other
@@ -37,7 +37,7 @@ struct ScopeWorkload: Sendable {
 
     /// The number of a scope in the journal, once its body has ended.
     private final class Ticket: @unchecked Sendable {
-        // Confined like ``ClientProcess``.
+        // Like ``ClientProcess``, this is used only by the thread that runs the simulation.
         var number: Int?
     }
 
@@ -83,7 +83,8 @@ struct ScopeWorkload: Sendable {
         }
     }
 
-    /// Consumes until the run comes to its end, with orderly stops in between. A delivery has succeeded if the next one begins and no failure was told.
+    /// Consumes until the run ends, with orderly stops in between. A delivery counts as successful if the next one
+    /// begins without a failure having been reported.
     func consume(_ queue: DistributedQueue<[UInt8]>) async {
         await play.untilTheEnd {
             while !Task.isCancelled, !play.isOver {
@@ -109,7 +110,7 @@ struct ScopeWorkload: Sendable {
         } _: { delivery in
             conclude(ticket, nil)
             await body(delivery.hold, ticket, resources: [place.path + "/" + delivery.name])
-            // As a body that a shutdown has cut short: its item is made anew.
+            // Behave like a body that a shutdown has cut short. Its item is then created again.
             if Task.isCancelled, program.chance({ $0.chance(perMille: 700) }) {
                 ticket.number = nil
                 throw CancellationError()
@@ -118,11 +119,12 @@ struct ScopeWorkload: Sendable {
         }
     }
 
-    /// Returns normally also when it is cancelled, as work does that has just come to its end.
+    /// The body of a scope. It returns normally even if it is cancelled, like work that has just finished.
     private func body(_ hold: Hold, _ ticket: Ticket, resources: [String]? = nil, isShared: Bool? = nil) async {
         let seen = (program.runtime.witness.seenBefore, program.runtime.witness.seen)
         if play.scenario.removesNodes {
-            // Whose node is removed believes in the hold until the watch fires: only those of scopes are told.
+            // A holder whose node is removed believes in its hold until the watch fires. Only the holders of scopes are
+            // told of a removal.
             let length = program.chance { 1 + $0.below(play.scenario.holdMilliseconds * 2) }
             if program.chance({ $0.chance(perMille: 300) }) { remove(from: hold, within: length) }
             await program.pause(length)
@@ -151,7 +153,7 @@ struct ScopeWorkload: Sendable {
         }
     }
 
-    // MARK: Somebody who removes nodes
+    // MARK: Removing nodes by hand
 
     private func remove(from hold: Hold, within milliseconds: Int64) {
         let node = program.chance { hold.nodes[$0.index(below: hold.nodes.count)].path }
@@ -162,7 +164,7 @@ struct ScopeWorkload: Sendable {
         }
     }
 
-    /// That of a holder or a waiter, of whatever client.
+    /// Removes the node of a random holder or waiter, which may belong to any client.
     private func removeAnyNode() async {
         let parent = program.chance { place.parents[$0.index(below: place.parents.count)] }
         _ = await play.judged {

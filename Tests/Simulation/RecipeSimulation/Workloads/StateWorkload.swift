@@ -3,7 +3,7 @@ import ConclaveCore
 import ConclaveSimulator
 import Recipes
 
-/// A call has returned that leaves lasting state in a node.
+/// A successful call that has left lasting state in a node.
 struct AcknowledgedState: Sendable {
     let path: String
     /// The newest states that the client had seen before the call and after it.
@@ -11,7 +11,7 @@ struct AcknowledgedState: Sendable {
     let until: Zxid
     /// ``World/moment()`` before the call.
     let began: UInt64
-    /// What it has written, if no other call writes the same.
+    /// The value that the call wrote, if no other call writes the same value.
     let value: [UInt8]?
 }
 
@@ -19,7 +19,7 @@ struct AcknowledgedState: Sendable {
 struct DrawnID: Sendable {
     let path: String
     let number: Int64
-    /// Stands for the object that gave it out.
+    /// Identifies the object that issued the id.
     let source: UInt64
     /// ``World/moment()`` before the call and after it.
     let began: UInt64
@@ -31,7 +31,7 @@ struct StateWorkload: Sendable {
     let play: Play
     let place: Scenario.Place
 
-    /// The lock that the other client uses below the lasting node.
+    /// The name of the lock that the other library's client uses below the lasting node.
     static let foreignLockName = "foreign"
 
     private var program: Program { play.program }
@@ -83,7 +83,7 @@ struct StateWorkload: Sendable {
     func setLimit() async {
         let limit = Int32(truncatingIfNeeded: program.runtime.random() >> 34) + 1
         let semaphore = DistributedSemaphore(play.sessions, at: "/limited", limitAt: place.path, initially: 1)
-        // A number always has a form as bytes.
+        // Encoding a number cannot fail.
         _ = await acknowledging(writing: { try? limit.configurationBytes() }) {
             await play.impatiently { _ in try await semaphore.setLimit(limit) }
         }
@@ -97,7 +97,7 @@ struct StateWorkload: Sendable {
             _ = await acknowledging { await play.judged { try await gate.close() } }
             return
         }
-        // While it goes on, and if it fails, it may take effect at any later time.
+        // While the call is running, and for ever if it fails, the opening may take effect at any later time.
         let number = program.journal.gateOpenings.count
         program.journal.gateOpenings.append(.max)
         do {

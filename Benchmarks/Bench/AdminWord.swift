@@ -1,8 +1,8 @@
 import Foundation
 
-/// Four-letter words.
+/// Sends four-letter words to a local server.
 enum AdminWord {
-    /// The whole answer; `nil` if nobody listens or the answer takes longer than a second.
+    /// Returns the whole answer, or `nil` if no server listens or the answer takes longer than a second.
     static func ask(_ word: String, port: UInt16) -> String? {
         #if canImport(Glibc)
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)

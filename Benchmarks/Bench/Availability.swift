@@ -3,7 +3,7 @@ import ConclaveClient
 import Foundation
 import Synchronization
 
-/// Writes that go on while a server fails: how many were acknowledged in every slice of time.
+/// Keeps writing while a server fails, and counts the acknowledged writes in every slice of time.
 struct Availability {
     private static let sliceMilliseconds = 10.0
     private static let writers = 8
@@ -34,7 +34,7 @@ struct Availability {
             for client in clients {
                 group.addTask {
                     while !record.isStopping.load(ordering: .relaxed) {
-                        // A write whose outcome is unknown is no acknowledged one.
+                        // A write whose outcome is unknown does not count as acknowledged.
                         guard (try? await client.setData(at: path, to: [1])) != nil else {
                             record.unanswered.add(1, ordering: .relaxed)
                             guard client.state != .expired else { throw LoadError("a session has expired") }
@@ -51,7 +51,7 @@ struct Availability {
             let victim = name == "follower-killed" ? (leader + 1) % target.group.members.count : leader
             failedAt = (ContinuousClock.now - begin) / .milliseconds(1)
             target.group.signal(name == "leader-stopped" ? SIGSTOP : SIGKILL, victim)
-            // The server stays away for a second, and until the others go on without it.
+            // The server stays away for at least a second, and until the others acknowledge writes without it.
             try await Task.sleep(for: .seconds(1))
             let count = record.times.withLock { $0.count }
             for _ in 0..<300 where record.times.withLock({ $0.count }) == count {

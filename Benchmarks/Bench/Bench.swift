@@ -7,7 +7,7 @@ import Foundation
 struct Bench {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
-        // The servers that are measured are this program again: one build measures itself.
+        // This program also runs as the servers that it measures, so that one build measures itself.
         if [ServerGroup.serverWord, ServerGroup.backupWord, GuardedExec.name].contains(words.first) {
             await ToolProcess.run()
         }
@@ -41,7 +41,7 @@ struct Bench {
         exit(status)
     }
 
-    /// What can be known before anything is started.
+    /// Checks everything that can be checked before a server is started.
     private static func check(_ arguments: BenchArguments) throws {
         if arguments.rival == .apache, let missing = ServerGroup.missingForApache { throw LoadError(missing) }
         if arguments.rival == .redis, !ServerGroup.isInstalled("redis-server") {
@@ -55,7 +55,8 @@ struct Bench {
         if BenchCase.all(arguments).isEmpty {
             throw LoadError("no case begins with \(arguments.names.joined(separator: ", ")); --list names them")
         }
-        // Before minutes of measuring, not behind them; what the system says of it helps nobody.
+        // Check the output folder now, not after minutes of measuring. The system's own error message is dropped,
+        // because it would not help.
         let made: ()? = try? FileManager.default.createDirectory(
             atPath: arguments.output, withIntermediateDirectories: true)
         guard made != nil, FileManager.default.isWritableFile(atPath: arguments.output) else {

@@ -2,7 +2,7 @@ import ConclaveArguments
 
 /// What the command line asks for.
 struct BenchArguments: Sendable {
-    /// What only one of two groups of this build's servers has.
+    /// The feature whose cost is measured. Only one of two groups of this build's servers has it.
     enum Extra: String {
         case observers
         case backup
@@ -12,20 +12,20 @@ struct BenchArguments: Sendable {
     var hosts: String?
     var servers = 3
     var observers = 0
-    /// The servers that run beside this build's, turn by turn.
+    /// The servers that are compared with this build's. The two groups take turns.
     var rival: ServerGroup.Kind?
     /// The `conclave` that is measured; `nil` for the copy within this program.
     var tool: String?
     var toolBefore: String?
     var costOf: Extra?
     var isLeaderOnly = false
-    /// Of the cases fill-N, start-N and restart-N.
+    /// The number of nodes in the cases fill-N, start-N and restart-N.
     var nodes: Int?
     var withTLS = false
     var comparedWith: String?
     var repetitions: Int?
     var seconds: Double?
-    /// Requests a second of the cases with fixed arrival rates, instead of the usual ones.
+    /// The requests per second for the cases with fixed arrival rates. If this is empty, the default rates apply.
     var rates: [Int] = []
     var output = "benchmark-results"
     var names: [String] = []
@@ -84,7 +84,7 @@ struct BenchArguments: Sendable {
         return rates.sorted()
     }
 
-    /// The time of each run that counts.
+    /// The measured time of each run, without its warm-up.
     var measuredSeconds: Double { seconds ?? (isQuick ? 0.4 : 1.5) }
     var warmUpSeconds: Double { isQuick ? 0.2 : 0.5 }
     var treeNodes: Int { nodes ?? (isQuick ? 50_000 : 1_000_000) }

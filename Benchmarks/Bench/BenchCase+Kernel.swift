@@ -1,6 +1,6 @@
 import BenchmarkKit
 
-/// What one awaited write asks of the kernel. Linux only.
+/// The context switches and system calls that one awaited write costs. Linux only.
 extension BenchCase {
     static func kernel(_ arguments: BenchArguments) -> [BenchCase] {
         let cases = [
@@ -12,11 +12,11 @@ extension BenchCase {
             },
             counting("write-syscalls", "system calls") { try KernelCounts.countSystemCalls(of: $0) },
         ]
-        // Only by name: perf needs privileges that the rest of the suite does without.
+        // These cases run only if they are named, because perf needs privileges that the rest of the suite does not.
         return arguments.names.isEmpty ? [] : cases
     }
 
-    /// - Parameter start: starts to count, and returns what stops it.
+    /// - Parameter start: starts counting, and returns the function that stops it.
     private static func counting(
         _ name: String, _ what: String, start: @escaping @Sendable (ServerProcess) throws -> KernelCounts.Stop
     ) -> BenchCase {

@@ -9,7 +9,7 @@ extension BenchCase {
         "fanout-1000", "notify-1", "get-rate-20000", "set-rate-1000", "set-rate-5000", "set-rate-20000",
     ]
 
-    /// Of these the time is the figure, not how many there were.
+    /// Whether the figure of a case is its latency rather than its throughput.
     private static func isAboutTime(_ name: String) -> Bool {
         ["fanout-", "notify-", "get-rate-", "set-rate-"].contains { name.hasPrefix($0) }
     }
@@ -42,7 +42,7 @@ extension BenchCase {
         }
     }
 
-    /// What a strong read costs where the leader has to be asked.
+    /// Measures a strong read at a follower, which has to ask the leader.
     static func atFollower(_ arguments: BenchArguments) -> [BenchCase] {
         guard arguments.servers > 1 else { return [] }
         return Catalogue.all.filter { $0.name == "latest-1x1" }.map { entry in

@@ -20,7 +20,8 @@ extension BenchCase {
                     RecipeEnvironment(
                         servers: target.group.hosts, seconds: target.arguments.measuredSeconds, folder: folder))
                 var details = figure.details
-                // Of the whole case, with its preparations: what share of the work the clients do.
+                // These processor times cover the whole case, including its setup. They show what share of the work the
+                // clients do.
                 if let servers = before.0, let after = target.group.processes?.processorSeconds() {
                     details["servers_cpu_s"] = after - servers
                     details["clients_cpu_s"] = Generator.processorSeconds() - before.1

@@ -2,7 +2,7 @@ import BenchmarkKit
 import ConclaveSystem
 import Foundation
 
-/// From the start of a process to the moment when it is useful.
+/// Cases that measure the time from the start of a process until it is useful.
 extension BenchCase {
     static func startUp(_ arguments: BenchArguments) -> [BenchCase] {
         [0, arguments.treeNodes].map { nodes in
@@ -47,7 +47,8 @@ extension BenchCase {
         ]
     }
 
-    /// Few enough to be in the leader's memory: 500 there with Apache's server and with ours.
+    /// The number of writes that the follower misses. They fit into the leader's memory, where both Apache's server and
+    /// Conclave keep 500.
     private static let missed = 400
     private static let repetitions = 3
 

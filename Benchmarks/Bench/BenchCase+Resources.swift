@@ -2,8 +2,8 @@ import BenchmarkKit
 import ConclaveCore
 import Foundation
 
-/// What things cost the server's memory, and what sessions cost that do nothing. One fresh server each, so that the memory of
-/// other cases does not count.
+/// The memory that nodes and watches take in a server, and the cost of idle sessions. Each case uses a fresh server, so
+/// that the memory of other cases does not count.
 extension BenchCase {
     static func resources(_ arguments: BenchArguments) -> [BenchCase] {
         let isQuick = arguments.isQuick
@@ -45,7 +45,7 @@ extension BenchCase {
         ]
     }
 
-    /// - Parameter fill: makes something of which there are then so many, as long as the object lives.
+    /// - Parameter fill: creates the items. It returns their number, and an object that keeps them alive.
     private static func memory(
         _ name: String, _ text: String, _ fill: @escaping @Sendable (Target) throws -> (Int, AnyObject?)
     ) -> BenchCase {
@@ -54,7 +54,7 @@ extension BenchCase {
             needsOwnServers: true, roundsAtMost: 1
         ) { target in
             try await target.withFreshServers(1) { fresh in
-                // What a server needs once it serves at all is no part of it.
+                // Warm the server up first, so that the memory that it needs to serve at all is not counted.
                 _ = try Fill(engine: try fresh.engine(), nodes: 100, folder: "/before").run()
                 let before = try resident(fresh)
                 let (count, owner) = try fill(fresh)

@@ -2,9 +2,9 @@ import BenchmarkKit
 import ConclaveCore
 import Foundation
 
-/// What a write leaves on the disk.
+/// Cases that measure how many bytes a write leaves on the disk.
 extension BenchCase {
-    /// Logs, snapshots and whatever else is written while a tree grows.
+    /// Measures the logs, snapshots and all other data that are written while a tree grows.
     static func fill(_ arguments: BenchArguments) -> BenchCase {
         let nodes = arguments.treeNodes
         return BenchCase(
@@ -20,7 +20,7 @@ extension BenchCase {
                 }
                 let files = try FileManager.default.contentsOfDirectory(
                     at: URL(fileURLWithPath: fresh.group.history(0)), includingPropertiesForKeys: nil)
-                // A file that has gone meanwhile takes no room.
+                // A file that has been removed meanwhile takes no space.
                 let kept = files.reduce(0) { $0 + ((try? $1.resourceValues(forKeys: [.fileSizeKey]).fileSize) ?? 0) }
                 var details = measurement.values
                 details["kept_bytes"] = Double(kept) / Double(nodes)
@@ -47,7 +47,7 @@ extension BenchCase {
                 }
                 return try await target.withFreshServers(1, settings: ["autopurge.purgeInterval=0"]) { fresh in
                     var engine = try fresh.engine()
-                    // Everything that goes into the log counts, so nothing may be left out of the operations either.
+                    // Skip the warm-up: every byte in the log is counted, so every operation must be counted too.
                     engine.warmUpMilliseconds = 0
                     let before = try LogVolume.bytes(in: fresh.group.history(0))
                     let measurement = try entry.run(engine)
@@ -63,7 +63,7 @@ extension BenchCase {
     }
 }
 
-/// How much of the transaction logs is in use. Both servers reserve space ahead, which reads as zeros.
+/// Measures how much of the transaction logs is in use. Both servers preallocate space, which reads as zeros.
 enum LogVolume {
     static func bytes(in folder: String) throws -> Int {
         try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasPrefix("log.") }.reduce(0) {
@@ -71,7 +71,7 @@ enum LogVolume {
         }
     }
 
-    /// Up to the last byte that is not zero.
+    /// Returns the length of a file up to its last byte that is not zero.
     static func used(_ path: String) throws -> Int {
         guard let file = FileHandle(forReadingAtPath: path) else { throw LoadError("\(path) cannot be read") }
         defer { try? file.close() }

@@ -5,7 +5,7 @@ import ConclaveSystem
 extension BenchCase {
     private static let encryptedLoads = ["get-1x1", "get-8x64", "set-8x64"]
 
-    /// Apache's servers get them at their plain port: that is the figure to beat.
+    /// Apache's servers get these loads at their plain port, because that is the figure to beat.
     static func encrypted(_ arguments: BenchArguments) -> [BenchCase] {
         guard arguments.withTLS else { return [] }
         return Catalogue.all.filter { encryptedLoads.contains($0.name) }.map { entry in

@@ -2,14 +2,14 @@ import BenchmarkKit
 import ConclaveSystem
 import Foundation
 
-/// What one repetition found.
+/// The result of one repetition.
 struct Sample: Sendable {
-    /// Usually one; several if the case repeats itself.
+    /// There is usually one value, but several if the case repeats its measurement itself.
     var values: [Double]
-    /// One number for each value, or for all of them.
+    /// Named secondary figures, each of which describes the whole repetition.
     var details: [String: Double] = [:]
     var timeline: Figure.Timeline?
-    /// Operations that failed, in a sentence.
+    /// A sentence about the operations that failed, if any did.
     var problem: String?
 
     init(_ value: Double, details: [String: Double] = [:], timeline: Figure.Timeline? = nil, problem: String? = nil) {
@@ -25,16 +25,17 @@ struct Sample: Sendable {
     }
 }
 
-/// Where a case is measured.
+/// The servers and settings with which a case is measured.
 // SAFETY: Cases run one after the other, and only the task of the running case uses `group`.
 struct Target: @unchecked Sendable {
     let group: ServerGroup
     let arguments: BenchArguments
     let repetition: Int
-    /// For servers of the case's own.
+    /// The folder for servers that a case starts itself.
     let folder: String
 
-    /// The server that gets the load of raw requests: the leader, or the first that was named.
+    /// Returns the address that gets the load of raw requests: that of the leader, or of the first server in
+    /// `--connect`.
     func loadAddress() throws -> SocketAddress {
         guard group.kind == .other else { return .loopback(port: group.members[try group.leader()].clientPort) }
         return try Remote.address(of: group.hosts)
@@ -52,7 +53,7 @@ struct Target: @unchecked Sendable {
         return engine
     }
 
-    /// Fresh servers with empty directories, for the length of the body; those under load rest meanwhile.
+    /// Runs the body with fresh servers on empty directories. The main servers are idle meanwhile.
     func withFreshServers<R>(_ count: Int, settings: [String] = [], _ body: (Target) async throws -> R) async throws
         -> R
     {
@@ -70,7 +71,7 @@ struct Target: @unchecked Sendable {
     }
 }
 
-/// One line of the suite.
+/// One case of the suite, which produces one line of the results.
 struct BenchCase: Sendable {
     enum Section: String, Sendable, CaseIterable {
         case operations = "Operations"
@@ -93,13 +94,16 @@ struct BenchCase: Sendable {
     let unit: String
     let moreIsBetter: Bool
     let isQuick: Bool
-    /// Kills or stops servers or looks into their processes, so only where they were started here.
+    /// Whether the case kills, stops or inspects server processes, so that it runs only on servers that this program
+    /// started.
     var needsOwnServers = false
-    /// How often it runs, whatever was asked for: what takes long repeats itself within one run.
+    /// The most rounds in which the case runs, whatever was asked for. A slow case repeats its measurement within one
+    /// round.
     var roundsAtMost = Int.max
     let run: @Sendable (Target) async throws -> Sample
 
-    /// What the command line asks for, in the order in which it runs: failures last, for they leave servers behind.
+    /// Returns the cases that the command line asks for, in the order in which they run. Failures come last, because
+    /// they leave servers lagging behind.
     static func all(_ arguments: BenchArguments) -> [BenchCase] {
         let everything = [
             encrypted(arguments), loads(arguments), atFollower(arguments), recipes, arrivals(arguments),

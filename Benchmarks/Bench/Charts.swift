@@ -1,12 +1,12 @@
 import Foundation
 
-/// Charts as SVG, drawn here: the report must need nothing from elsewhere.
+/// Draws charts as inline SVG, because the report must not depend on any other file.
 enum Charts {
     struct Series {
         let name: String
         let points: [(x: Double, y: Double)]
         var isDashed = false
-        /// The number of its colour; its place without one.
+        /// The index of the series' colour. If it is `nil`, the position of the series is used.
         var color: Int?
     }
 
@@ -17,7 +17,8 @@ enum Charts {
     private static let top = 14.0
     private static let right = 36.0
 
-    /// Lines over numbers; `xLabels` names places on the axis, `references` are lines across that name a limit.
+    /// Draws a line chart. `xLabels` labels positions on the x axis, and `references` are horizontal lines that mark
+    /// limits.
     static func lines(
         _ series: [Series], xTitle: String, yTitle: String, xLabels: [(x: Double, text: String)],
         isLogarithmic: Bool = false, marks: [(x: Double, text: String)] = [],
@@ -73,7 +74,7 @@ enum Charts {
         return svg + "</svg>" + legend(series.enumerated().map { ($1.name, ($1.color ?? $0) % 4, $1.isDashed) })
     }
 
-    /// Bars side by side, one group for each name, each group in its own scale: units differ.
+    /// Draws a bar chart with one group for each name. Each group has its own scale, because the units differ.
     static func bars(_ groups: [(name: String, values: [(series: String, value: Double, text: String)])]) -> String {
         guard let first = groups.first else { return "" }
         let rowHeight = 17.0 * Double(first.values.count) + 12
@@ -119,7 +120,7 @@ enum Charts {
         return stride(from: log10(low), through: log10(high) + 0.01, by: 1).map { pow(10, $0) }
     }
 
-    /// To a number that divides well by four.
+    /// Rounds up to a number that divides evenly into four ticks.
     private static func roundedUp(_ value: Double) -> Double {
         let step = pow(10, floor(log10(value)))
         return [1, 1.2, 1.6, 2, 2.4, 3.2, 4, 6, 8, 10].map { $0 * step }.first { $0 >= value } ?? value

@@ -1,10 +1,11 @@
 import Foundation
 
-/// What has changed between two runs, and what is within the noise of either.
+/// Compares two runs, and separates real changes from noise.
 ///
-/// A case has changed if its median moved by more than the noise, and if no repetition of one run lies among those of the other.
-/// The noise is the largest of what the same server against itself scatters anyway, of either run's own scatter, and of what the
-/// machine itself has changed: a slower disk makes slower writes, whatever the server.
+/// A case has changed if its median moved by more than the noise, and if the repetitions of the two runs do not
+/// overlap. The noise is the largest of three values: the usual scatter of a server compared with itself, the scatter
+/// within either run, and the change in the machine's own speed. The last matters because a slower disk makes writes
+/// slower with any server.
 struct Comparison {
     enum Verdict: String {
         case faster = "better"
@@ -17,26 +18,26 @@ struct Comparison {
         let unit: String
         let before: Double
         let now: Double
-        /// By how much it is better, as a factor.
+        /// The factor by which the new run is better.
         let factor: Double
-        /// The smallest distance from 1 that means something: 0.12 for 12%.
+        /// The smallest significant distance of the factor from 1, such as 0.12 for 12%.
         let noise: Double
         let verdict: Verdict
 
-        /// How many times the noise the change is; both on a logarithmic scale.
+        /// The change as a multiple of the noise, with both on a logarithmic scale.
         var timesNoise: Double { abs(log(factor)) / log(1 + noise) }
     }
 
     let changes: [Change]
     /// Cases that only one of the runs has, or that failed in one.
     let missing: [String]
-    /// By how much the machine has become better, as factors: its disk and its loopback.
+    /// The factors by which the machine's disk and its loopback have become faster.
     let disk: Double
     let loopback: Double
 
-    /// What counts as no change even if the repetitions agree better than that.
+    /// The minimum noise, which applies even if the repetitions agree more closely.
     static let leastNoise = 0.12
-    /// The same where a case ran less than three times, so that its scatter is not known.
+    /// The minimum noise for a case that ran fewer than three times, so that its scatter is unknown.
     static let noiseOfFew = 0.3
 
     init(before: Results, now: Results) {
@@ -92,7 +93,7 @@ struct Comparison {
         changes.filter { $0.verdict != .same }.sorted { $0.timesNoise > $1.timesNoise }
     }
 
-    /// The geometric mean of all factors: what moves everything a little shows here first.
+    /// The geometric mean of all factors. A change that affects every case a little shows here first.
     var together: Double {
         changes.isEmpty ? 1 : exp(changes.map { log($0.factor) }.reduce(0, +) / Double(changes.count))
     }
@@ -125,7 +126,7 @@ struct Comparison {
 }
 
 extension Comparison {
-    /// This build against the one that `--before` has run beside it; `nil` if there was none.
+    /// Compares this build with the one that `--before` ran beside it. Returns `nil` if there was none.
     init?(ofBuildsIn results: Results) {
         let (ours, theirs) = (ServerGroup.Kind.conclave.rawValue, ServerGroup.Kind.before.rawValue)
         var (before, now) = (results, results)

@@ -1,16 +1,17 @@
-/// The load generator's processor time beside the servers': where it is more than half, the generator may be what was measured.
+/// The load generator's processor time relative to that of the servers. Where it is more than half, the case may have
+/// measured the generator.
 struct GeneratorShare {
-    /// The case in which it is largest.
+    /// The case in which the share is largest.
     let name: String
     let share: Double
-    /// Cases in which it is more than half.
+    /// The cases in which the share is more than half.
     let above: [String]
     let count: Int
 
-    /// - Returns: `nil` if no case has both.
+    /// - Returns: `nil` if no case has the processor times of both the generator and the servers.
     init?(_ results: Results) {
         let found: [(name: String, share: Double)] = results.figures.compactMap { figure in
-            // At a fixed rate both mostly wait; there lateness tells whether the generator kept up.
+            // At a fixed rate, both sides mostly wait. In those cases the lateness shows whether the generator kept up.
             guard figure.detail("late_p99_us") == nil, let servers = figure.detail("server_cpu_us"),
                 let generator = figure.detail("generator_cpu_us"),
                 servers > 0

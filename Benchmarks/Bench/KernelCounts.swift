@@ -3,10 +3,11 @@ import Foundation
 
 /// Context switches and system calls of other processes, as Linux counts them.
 enum KernelCounts {
-    /// Ends a count and gives its parts by name.
+    /// Stops counting, and returns the counts by name.
     typealias Stop = () throws -> [String: Int]
 
-    /// How often the threads of each name have blocked so far, and under "preempted" how often any has lost its processor.
+    /// Returns how often the threads of each name have blocked so far. The entry "preempted" counts how often any
+    /// thread has lost its processor.
     static func contextSwitches(of server: ServerProcess) throws -> [String: Int] {
         let files = try server.pids.flatMap { pid in
             try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task").map {
@@ -31,19 +32,22 @@ enum KernelCounts {
 
     private static let allCalls = "raw_syscalls:sys_enter"
     private static let oneCall = "syscalls:sys_enter_"
-    /// Not all that there are: the kernel takes tens of milliseconds to release each tracepoint.
+    /// Only these system calls are counted by name, because the kernel takes tens of milliseconds to release each
+    /// tracepoint.
     private static let namedCalls = [
         "read", "recvfrom", "write*", "pwrite*", "sendto", "sendmsg", "f*sync", "epoll_*wait*", "epoll_ctl", "futex",
         "sched_yield",
     ]
 
-    /// With perf-stat(1). A tracer would slow the server so much that it waits in other ways.
+    /// Counts system calls with perf-stat(1). A tracer would slow the server so much that it would wait in different
+    /// ways.
     static func countSystemCalls(of server: ServerProcess) throws -> Stop {
         let (perf, input, output, report) = (Process(), Pipe(), Pipe(), Pipe())
         let events = ([allCalls] + namedCalls.map { oneCall + $0 }).joined(separator: ",")
         let pids = server.pids.map(String.init).joined(separator: ",")
         perf.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        // perf counts while its command runs. This one says when it has begun, and ends with its input.
+        // perf counts while its command runs. This command prints a line once it has begun, and ends when its input is
+        // closed.
         perf.arguments = ["perf", "stat", "-x,", "-e", events, "-p", pids, "--", "sh", "-c", "echo; exec cat"]
         (perf.standardInput, perf.standardOutput, perf.standardError) = (input, output, report)
         try perf.run()
@@ -56,7 +60,7 @@ enum KernelCounts {
         }
     }
 
-    /// - Parameter report: lines of count, unit and event.
+    /// - Parameter report: the output of perf, with a count, a unit and an event on each line.
     static func systemCalls(in report: String) throws(LoadError) -> [String: Int] {
         var counts: [String: Int] = [:]
         for line in report.split(separator: "\n") {

@@ -2,7 +2,7 @@ import BenchmarkKit
 import ConclaveSystem
 import Foundation
 
-/// What runs here, and how fast the machine itself is: no server can be faster than that.
+/// Describes the machine, and measures its raw disk and loopback latencies, which no server can beat.
 enum MachineFacts {
     static func measured(in folder: String) throws -> Results.Machine {
         let host = HostFacts.current
@@ -23,7 +23,7 @@ enum MachineFacts {
         return line?.split(separator: ":").last.map { $0.trimmingCharacters(in: .whitespaces) } ?? "unknown"
     }
 
-    /// The commit of the sources, as far as git(1) tells.
+    /// The commit of the sources, if git(1) can tell it.
     static var commit: String {
         let words = ["describe", "--always", "--dirty"]
         let folder = ProcessEnvironment.executable.map { URL(fileURLWithPath: $0).deletingLastPathComponent().path }
@@ -47,7 +47,8 @@ enum MachineFacts {
         return process.terminationStatus == 0 ? text.trimmingCharacters(in: .whitespacesAndNewlines) : nil
     }
 
-    /// Times of a 4 KiB write with fdatasync(2), sorted: behind the end of a file, and over space that it has already.
+    /// Returns the sorted times of 4 KiB writes with fdatasync(2), both for appending to a file and for overwriting its
+    /// existing space.
     private static func syncs(in folder: String) throws -> (appending: [Double], overwriting: [Double]) {
         let path = folder + "/disk"
         let file = open(path, O_RDWR | O_CREAT | O_TRUNC, 0o600)
@@ -112,7 +113,7 @@ enum MachineFacts {
         return Figure.median(found) ?? 0
     }
 
-    /// In microseconds, sorted.
+    /// Runs the body `count` times, and returns the sorted times in microseconds.
     private static func times(of count: Int, _ body: (Int) -> Void) -> [Double] {
         var times: [Double] = []
         for index in 0..<count {

@@ -2,7 +2,7 @@ import BenchmarkKit
 import ConclaveSystem
 import Foundation
 
-/// Runs the cases at every group of servers, turn by turn, so that what disturbs the machine disturbs all alike.
+/// Runs the cases on each group of servers in turn, so that a disturbance of the machine affects all groups alike.
 struct Measuring {
     private let arguments: BenchArguments
     private let cases: [BenchCase]
@@ -47,14 +47,15 @@ struct Measuring {
                     "\(round * cases.count + index + 1) of \(steps): \(one.name)",
                     share: Double(round * cases.count + index) / Double(steps))
                 guard round < one.roundsAtMost else { continue }
-                // The second finds the disk busy with what the first has left, so they alternate.
+                // The groups alternate in going first, because the second one finds the disk busy with what the first
+                // has left.
                 for place in groups.indices.map({ ($0 + round) % groups.count }) {
                     let target = Target(group: groups[place], arguments: arguments, repetition: round, folder: folder)
                     await measure(one, target, into: &figures[index * groups.count + place])
                 }
             }
         }
-        // Measured twice, for something else may have had the disk at the begin.
+        // Measure the machine again, because another program may have been using the disk at the start.
         machine.improve(by: try MachineFacts.measured(in: folder))
         Progress.end()
         return Results(
@@ -67,24 +68,26 @@ struct Measuring {
             figures: figures)
     }
 
-    /// Servers end with this process in any case; what they write, and what was made in somebody's ensemble, would stay.
+    /// Removes the servers' files and the nodes that were created in a remote ensemble. The servers would end with this
+    /// process anyway, but those would remain.
     private static func tidyUp(_ folder: String, _ hosts: String?) {
         ServerGroup.killAll()
         if let hosts { Remote.clear(hosts) }
         // A server that was just killed may still finish a write.
         for _ in 0..<50 where FileManager.default.fileExists(atPath: folder) {
-            // Tried again below; after half a second the operating system's cleaner of temporary files has it.
+            // The loop retries a failed removal. After half a second, the folder is left to the operating system's
+            // cleaner of temporary files.
             try? FileManager.default.removeItem(atPath: folder)
             usleep(10_000)
         }
     }
 
-    /// Java compiles what runs often: every load runs once at Apache's servers before anything counts.
+    /// Runs every load once on Apache's servers before the measurement, so that the JVM has compiled its hot code.
     private func warmUp(_ group: ServerGroup, _ folder: String) async {
         let loads = cases.filter { !$0.needsOwnServers && $0.section != .recipes }
         for (index, one) in loads.enumerated() {
             Progress.show("warming Java up: \(one.name)", share: Double(index) / Double(loads.count))
-            // What fails here fails again where it counts.
+            // Errors can be ignored here, because they recur in the measured run.
             _ = try? await one.run(Target(group: group, arguments: arguments, repetition: 0, folder: folder))
         }
     }
@@ -119,7 +122,7 @@ struct Measuring {
     }
 }
 
-/// A case that hangs must not hide the others' figures: it is cancelled after this long.
+/// A case is cancelled after this time, so that one that hangs does not hide the figures of the others.
 private let limitSeconds = 240
 
 private func limited<R: Sendable>(_ body: @escaping @Sendable () async throws -> R) async throws -> R {
@@ -137,7 +140,7 @@ private func limited<R: Sendable>(_ body: @escaping @Sendable () async throws ->
     }
 }
 
-/// One line on the terminal that says what is going on; nothing where nobody watches.
+/// Shows the progress in one line on a terminal. It prints nothing if standard error is not a terminal.
 enum Progress {
     private static let isWatched = isatty(STDERR_FILENO) == 1
 

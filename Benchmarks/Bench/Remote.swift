@@ -2,7 +2,7 @@ import BenchmarkKit
 import ConclaveSystem
 import Foundation
 
-/// An ensemble that somebody else runs.
+/// Helpers for an ensemble that this program did not start.
 enum Remote {
     /// The first server that is named in a connect string.
     static func address(of hosts: String) throws(LoadError) -> SocketAddress {
@@ -22,7 +22,7 @@ enum Remote {
         return address
     }
 
-    /// Whether somebody opens a session there; says who does not otherwise.
+    /// Checks that a session can be opened at the first server. Otherwise it throws an error that names the server.
     static func probe(_ hosts: String) throws(LoadError) {
         let address = try address(of: hosts)
         do {
@@ -32,24 +32,24 @@ enum Remote {
         }
     }
 
-    /// The word with which this program clears up and does nothing else.
+    /// The argument with which this program only removes its nodes and then exits.
     static let clearWord = "--clear-up"
 
-    /// Becomes a program that only clears up: the load would go on making nodes meanwhile.
+    /// Replaces this process with one that only removes the nodes, because the load would otherwise keep creating more.
     static func clearAndEnd(_ hosts: String, status: Int32) {
         guard let program = ProcessEnvironment.executable else { return clear(hosts) }
         let reason = ParentProcess.become(program, [program, clearWord, hosts, "\(status)"][...])
         FileHandle.standardError.write(Data("conclave-bench: nodes are left at \(hosts): \(reason)\n".utf8))
     }
 
-    /// What a process that has become this one does.
+    /// Removes the nodes and exits, if `clearAndEnd(_:status:)` has started this program.
     static func clearAsAsked(_ words: [String]) {
         guard words.count == 3, words[0] == clearWord, let status = Int32(words[2]) else { return }
         clear(words[1])
         exit(status)
     }
 
-    /// Removes what this process has made there, as far as that can be done in half a minute.
+    /// Removes the nodes that this process has created in the ensemble, as far as that can be done in half a minute.
     static func clear(_ hosts: String) {
         do {
             let clearing = try Clearing(try address(of: hosts))

@@ -11,7 +11,7 @@ extension Report {
         }.sorted { $0.number < $1.number }
     }
 
-    /// A number as people say it: 20 k.
+    /// Abbreviates a number, as in "20 k".
     private func short(_ value: Double) -> String {
         value >= 1_000 ? "\(ResultText.plain(value / 1_000)) k" : ResultText.plain(value)
     }
@@ -34,7 +34,7 @@ extension Report {
         ("p50_us", "p50"), ("p90_us", "p90"), ("p99_us", "p99"), ("p999_us", "p99.9"), ("p9999_us", "p99.99"),
     ]
 
-    /// The limit of the machine that belongs to an operation, as a line across a chart of latencies.
+    /// Returns the machine's own limit for an operation, as a horizontal line for a chart of latencies.
     private func limit(_ name: String) -> [(y: Double, text: String)] {
         guard results.settings.hosts == nil else { return [] }
         return name.hasPrefix("get")
@@ -142,7 +142,8 @@ extension Report {
             : section("Shape of the load", "What larger values, more in flight and more clients do.", charts.joined())
     }
 
-    /// One request in flight on one connection: where both depths and widths begin.
+    /// Returns the point for one request in flight on one connection, with which the series of depths and of widths
+    /// both begin.
     private func alone(_ prefix: String, _ subject: String) -> [(number: Double, value: Double)] {
         guard prefix == "set-depth-" || prefix == "set-width-" else { return [] }
         return figure("set-1x1", subject)?.median.map { [(1, $0)] } ?? []
@@ -180,7 +181,7 @@ extension Report {
                 return Charts.Series(
                     name: self.name(figure.subject),
                     points: timeline.counts.enumerated().map { slice, count in
-                        // Each line is shifted to where its own failure struck.
+                        // Shift each line so that the failures of all lines coincide.
                         let time = Double(slice) * timeline.sliceMilliseconds - timeline.failureAtMilliseconds + mark
                         return (time, Double(count) * 1_000 / timeline.sliceMilliseconds)
                     })
@@ -221,7 +222,7 @@ extension Report {
             return values.count == subjects.count ? (name, values) : nil
         }
         guard !groups.isEmpty else { return "" }
-        // One bar alone has no length to compare with: then the numbers are what there is to see.
+        // A single bar has nothing to be compared with, so show only the numbers.
         guard subjects.count > 1 else {
             let rows = groups.map { name, values in
                 "<dt>\(name)</dt><dd><b>\(values[0].text)</b> <small>\(Charts.escaped(figure(name, subjects[0])?.text ?? ""))"

@@ -33,7 +33,7 @@ enum ResultText {
         return lines.joined(separator: "\n")
     }
 
-    /// What no server here can be faster than.
+    /// Describes the machine's raw latencies, which no server on it can beat.
     static func limits(_ machine: Results.Machine) -> String {
         var text = "4 KiB appended with fdatasync \(number(machine.syncMicroseconds)) µs"
         if let p99 = machine.syncP99Microseconds { text += " (p99 \(number(p99)) µs)" }
@@ -63,7 +63,7 @@ enum ResultText {
         return line
     }
 
-    /// How much better the first is, with the spread of the repetitions' ratios.
+    /// Returns the factor by which the first figure is better, with the range of that factor over the repetitions.
     static func ratio(_ first: Figure, _ second: Figure) -> String? {
         let ratios = zip(first.values, second.values).filter { $0 > 0 && $1 > 0 }.map {
             first.moreIsBetter ? $0 / $1 : $1 / $0
@@ -73,7 +73,7 @@ enum ResultText {
         return String(format: "×%.2f", median) + spread
     }
 
-    /// Three significant digits, as plain as they can be.
+    /// Formats a number with about three significant digits, and without an exponent.
     static func number(_ value: Double) -> String {
         if value >= 100 { return grouped(Int(value.rounded())) }
         return String(format: value >= 10 ? "%.1f" : "%.2f", value)
@@ -83,7 +83,7 @@ enum ResultText {
         value.formatted(.number.grouping(.automatic).locale(.init(identifier: "en")))
     }
 
-    /// Without digits that say nothing: 20, 1.5.
+    /// Formats a number without trailing zeros, as in 20 or 1.5.
     static func plain(_ value: Double) -> String {
         value == value.rounded() ? String(format: "%.0f", value) : String(format: "%.3g", value)
     }

@@ -10,14 +10,14 @@ struct Results: Codable, Sendable {
         var system: String
         /// Median time of a 4 KiB append with fdatasync(2), in microseconds.
         var syncMicroseconds: Double
-        /// The time that one append in a hundred exceeds.
+        /// The 99th percentile of the time of an append.
         var syncP99Microseconds: Double?
         /// Median time of overwriting 4 KiB of reserved space with fdatasync(2): what a log with reserved space pays.
         var overwriteMicroseconds: Double?
         /// Median time of a bare TCP ping-pong of 100 bytes on loopback, in microseconds.
         var pingPongMicroseconds: Double
 
-        /// Keeps the better of two measurements: what the machine can do.
+        /// Keeps the better of two measurements, because that shows what the machine can do.
         mutating func improve(by other: Machine) {
             if other.syncMicroseconds < syncMicroseconds {
                 (syncMicroseconds, syncP99Microseconds) = (other.syncMicroseconds, other.syncP99Microseconds)
@@ -33,7 +33,7 @@ struct Results: Codable, Sendable {
         var servers: Int
         var observers: Int
         var hosts: String?
-        /// Which release of Apache ZooKeeper ran beside it.
+        /// The release of Apache ZooKeeper that was measured for comparison.
         var apache: String?
         var seconds: Double
         var repetitions: Int
@@ -62,7 +62,7 @@ struct Results: Codable, Sendable {
     }
 }
 
-/// One case at one group of servers, all its repetitions.
+/// The results of one case on one group of servers, with all its repetitions.
 struct Figure: Codable, Sendable {
     var name: String
     var section: String
@@ -70,32 +70,32 @@ struct Figure: Codable, Sendable {
     var subject: String
     var unit: String
     var moreIsBetter: Bool
-    /// One for each repetition.
+    /// One value for each repetition.
     var values: [Double] = []
-    /// Latencies, processor time and memory under their names, one for each repetition.
+    /// Latencies, processor time and memory by name, with one value for each repetition.
     var details: [String: [Double]] = [:]
-    /// Acknowledged writes per slice of time of the last repetition, and when the failure struck, in slices.
+    /// The acknowledged writes in each slice of time of the last repetition, and the time of the failure.
     var timeline: Timeline?
-    /// What went wrong; operations that failed are in no figure.
+    /// Descriptions of what went wrong. Operations that failed are not part of any figure.
     var problems: [String] = []
 
     struct Timeline: Codable, Sendable {
         var sliceMilliseconds: Double
         var failureAtMilliseconds: Double
-        /// When the server was started again, or went on.
+        /// When the server was restarted or resumed.
         var returnAtMilliseconds: Double?
         var counts: [Int]
     }
 
     var median: Double? { Self.median(values) }
 
-    /// Largest minus smallest, as a share of the median.
+    /// The difference between the largest and the smallest value, as a share of the median.
     var spread: Double {
         guard let median, median > 0, let low = values.min(), let high = values.max() else { return 0 }
         return (high - low) / median
     }
 
-    /// What else was found that a reader wants to know, in words; empty if nothing.
+    /// The noteworthy secondary figures in words, or an empty string if there are none.
     var also: String {
         let found: [(String, (Double) -> String)] = [
             ("fairness", { "fairness \(String(format: "%.2f", $0)) of 1" }),

@@ -4,7 +4,7 @@ import ConclaveSystem
 import Foundation
 import Synchronization
 
-/// The servers that are measured: processes started here, or somebody else's.
+/// The servers that are measured: either processes that this program starts, or an ensemble that is already running.
 final class ServerGroup {
     enum Kind: String, Sendable {
         case conclave
@@ -25,7 +25,7 @@ final class ServerGroup {
         var process: Process?
     }
 
-    /// The words with which this program becomes the tool.
+    /// The first arguments with which this program acts as the `conclave` tool.
     static let serverWord = "server"
     static let backupWord = "backup"
     private static let apacheClasses = "/usr/share/java/zookeeper.jar"
@@ -35,13 +35,13 @@ final class ServerGroup {
     let tool: String?
     let hosts: String
     private(set) var members: [Member] = []
-    /// `nil` for servers without a secure port.
+    /// The TLS keys, or `nil` for servers without a secure port.
     private(set) var keys: LoadKeys?
     private let folder: String
-    /// Held so that nobody else takes the ports while servers are down.
+    /// The ports stay reserved, so that no other process takes them while servers are down.
     private var ports: [ReservedPort] = []
 
-    /// Somebody else's.
+    /// Refers to an ensemble that is already running.
     init(hosts: String) {
         kind = .other
         tool = nil
@@ -54,7 +54,8 @@ final class ServerGroup {
         return folders.contains { FileManager.default.isExecutableFile(atPath: "\($0)/\(program)") }
     }
 
-    /// Release 3.9.5 with Debian's libraries, where `Tests/Interop/run` has put it; else Debian's release.
+    /// The class path of release 3.9.5 with Debian's libraries, if `Tests/Interop/run` has fetched it, and otherwise
+    /// that of Debian's release.
     private static var apacheClassPath: String {
         let folder = ProcessInfo.processInfo.environment["INTEROP_APACHE"] ?? ".build/apache-zookeeper-3.9.5"
         guard FileManager.default.fileExists(atPath: folder + "/zookeeper-3.9.5.jar") else { return apacheClasses }
@@ -62,7 +63,7 @@ final class ServerGroup {
         return folder + "/*" + libraries.joined()
     }
 
-    /// What this machine lacks for Apache's servers, as a sentence; `nil` if nothing.
+    /// A sentence that says what this machine lacks for running Apache's servers, or `nil` if it lacks nothing.
     static var missingForApache: String? {
         if !isInstalled("java") {
             return "--apache needs java: apt-get install default-jre-headless zookeeper libzookeeper-java"
@@ -143,11 +144,11 @@ final class ServerGroup {
         members[index].process = try Self.spawn(command, log: "\(folder)/\(member.id)/output")
     }
 
-    /// `conclave backup --follow` copies the first server's data for the length of the body.
+    /// Runs the body while `conclave backup --follow` copies the first server's data.
     func withBackup<R>(_ body: () async throws -> R) async throws -> R {
         let command = try conclave(Self.backupWord, "\(folder)/1/data", "\(folder)/backup")
         let log = "\(folder)/1/output"
-        // No run pays for what the one before has left.
+        // Let the backup catch up first, so that this run does not pay for the writes of the previous one.
         let catchUp = try Self.spawn(command, log: log)
         Self.reap(catchUp)
         guard catchUp.terminationStatus == 0 else { throw LoadError("the backup failed: \(lastWords(0))") }
@@ -171,7 +172,7 @@ final class ServerGroup {
         return path
     }
 
-    /// The process ends with this program, however that ends.
+    /// Starts a process that ends with this program, however this program ends.
     /// - Parameter command: the file to execute, then all of `argv`.
     private static func spawn(_ command: [String], log: String) throws -> Process {
         let process = Process()
@@ -212,7 +213,7 @@ final class ServerGroup {
         }
     }
 
-    /// The server that leads, or stands alone.
+    /// Returns the index of the leader, or of the standalone server.
     func leader() throws -> Int {
         if kind == .redis { return 0 }
         let deadline = Date(timeIntervalSinceNow: 60)
@@ -248,20 +249,20 @@ final class ServerGroup {
         members[index].process = nil
     }
 
-    /// The processes of all groups, for an end in a hurry.
+    /// The processes of all groups, so that they can be killed at once on an interrupt.
     private static let running = Mutex<Set<Int32>>([])
 
     static func killAll() {
         for pid in running.withLock({ $0 }) { kill(pid, SIGKILL) }
     }
 
-    /// All servers that run here, to be measured together; `nil` for somebody else's.
+    /// The running servers, to be measured together, or `nil` if this program did not start them.
     var processes: ServerProcess? {
         let pids = members.compactMap { $0.process?.processIdentifier }
         return pids.isEmpty ? nil : ServerProcess(pids: pids)
     }
 
-    /// What the first server says of itself, such as "3.9.5".
+    /// The version that the first server reports, such as "3.9.5".
     var version: String? {
         AdminWord.ask("srvr", port: members[0].clientPort).map { String($0.drop { !$0.isNumber }.prefix { $0 != "-" }) }
     }
@@ -269,7 +270,7 @@ final class ServerGroup {
     /// Where a server keeps its logs and snapshots.
     func history(_ index: Int) -> String { "\(folder)/\(members[index].id)/data/version-2" }
 
-    /// The end of what a server wrote on its terminal.
+    /// Returns the end of a server's output.
     func lastWords(_ index: Int) -> String {
         let log = try? String(contentsOfFile: "\(folder)/\(members[index].id)/output", encoding: .utf8)
         return String((log ?? "it said nothing").suffix(400))

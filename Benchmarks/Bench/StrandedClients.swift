@@ -11,11 +11,12 @@ struct StrandedClients {
         case follower
     }
 
-    /// An odd number, so that the median is the time of one of them.
+    /// The number of writers is odd, so that the median is the time of one of them.
     private static let writers = 5
-    /// Each client chooses its server by chance. So many are opened at most to find the writers.
+    /// The most clients that are opened to find the writers. Each client chooses its server at random.
     private static let attemptLimit = 200
-    /// A signal takes a moment to stop every thread. A write that begins this soon behind it may still be answered.
+    /// A signal takes a moment to stop every thread, so a write that begins within this time after it may still be
+    /// answered.
     private static let signalDelay = Duration.milliseconds(20)
     private static let patience = Duration.seconds(60)
 
@@ -41,7 +42,7 @@ struct StrandedClients {
         } catch {
             outcome = .failure(error)
         }
-        // A leader that wakes up says for a moment that it still leads.
+        // A leader that resumes claims for a moment that it still leads, so wait until it follows.
         for _ in 0..<300 where !servers.follows(victim) { try await Task.sleep(for: .milliseconds(100)) }
         for client in clients { await client.close() }
         try servers.untilServing()
@@ -66,7 +67,7 @@ struct StrandedClients {
         guard clients.count == Self.writers else { throw LoadError("too few clients have chosen server \(index + 1)") }
     }
 
-    /// Milliseconds for each client. The server runs again afterwards, whatever happens.
+    /// Returns each client's wait in milliseconds. The server is resumed afterwards, whatever happens.
     private func waits(of clients: [ZooKeeperClient], whileStopping victim: Int) async throws -> [Double] {
         let path = "/conclave-bench-\(getpid())-own-\(role.rawValue)-\(target.repetition)"
         try await clients[0].create(path, [])
@@ -94,11 +95,11 @@ struct StrandedClients {
         return record.waits.withLock { $0 }
     }
 
-    /// Writes until a write is acknowledged that has begun after the hang.
+    /// Writes until a write that began after the hang is acknowledged.
     private static func write(to path: String, with client: ZooKeeperClient, _ record: Record) async {
         while !record.isStopping.load(ordering: .relaxed) {
             let begin = ContinuousClock.now
-            // A write whose outcome is unknown is no acknowledged one.
+            // A write whose outcome is unknown does not count as acknowledged.
             guard (try? await client.setData(at: path, to: [1])) != nil else {
                 if client.state == .expired { return record.problem.withLock { $0 = "a session has expired" } }
                 continue

@@ -22,7 +22,7 @@ struct LockHolder {
         }
     }
 
-    /// Without a buffer: the reader measures when it comes.
+    /// Writes without buffering, because the reader measures when the line arrives.
     private static func say(_ line: String, to descriptor: Int32) {
         _ = write(descriptor, line + "\n", line.utf8.count + 1)
     }

@@ -1,7 +1,8 @@
 import BenchmarkKit
 import Foundation
 
-/// Starts this program again to count: under valgrind if it is there, and with fixed hashes, so that counts repeat.
+/// Runs this program again to count instructions and allocations. It uses valgrind if that is installed, and
+/// deterministic hashing so that the counts are repeatable.
 enum Counting {
     static var platform: String {
         #if arch(x86_64)
@@ -21,12 +22,12 @@ enum Counting {
     static func run(_ cases: [MicroCase]) throws -> [MicroCounts] {
         let folder = FileManager.default.temporaryDirectory.appending(path: "micro-benchmarks-\(getpid())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        // A folder of dumps that cannot be removed harms nobody.
+        // If the folder of dumps cannot be removed, no harm is done.
         defer { try? FileManager.default.removeItem(at: folder) }
         let dump = folder.appending(path: "out").path
         var command = [CommandLine.arguments[0], "count"] + cases.map(\.name)
         if let valgrind = CallgrindOutput.valgrind {
-            // Valgrind gives up on what the compiler writes for debuggers; the names of functions stay.
+            // Valgrind cannot read the compiler's debug information, so strip it. The names of functions remain.
             let bare = folder.appending(path: "program").path
             if (try? output(of: ["strip", "--strip-debug", "-o", bare, command[0]])) != nil { command[0] = bare }
             command =

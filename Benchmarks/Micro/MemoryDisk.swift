@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// A disk in memory that never fails: what storage itself costs, without the machine below.
+/// An in-memory disk that never fails, for measuring the cost of the storage code alone.
 struct MemoryDisk: Disk {
     final class File {
         var bytes: [UInt8] = []

@@ -47,7 +47,7 @@ enum MicroBenchmarks {
             benchmarkWatches()
             return 0
         case "count":
-            // What `check` starts, under valgrind where there is one: a line for each case.
+            // `check` starts this command, under valgrind if that is installed. It prints one line for each case.
             for one in try cases(words) {
                 print("\(one.name) \(one.operations) \(try one.count().map { "\($0)" } ?? "-")")
             }

@@ -6,7 +6,7 @@ struct MicroCase: Sendable {
     let text: String
     /// How many operations one call of the prepared body performs.
     let operations: Int
-    /// Makes what the body needs, which does not count. The body may be called any number of times.
+    /// Sets up the case, which is not counted, and returns the body. The body may be called any number of times.
     let prepare: @Sendable () throws -> () throws -> Void
 
     init(_ name: String, _ text: String, operations: Int, prepare: @escaping @Sendable () throws -> () throws -> Void) {
@@ -19,7 +19,7 @@ struct MicroCase: Sendable {
     static let all: [MicroCase] =
         codecCases + treeCases + logCases + consensusCases + serverCases + ensembleCases + sessionCases + recipeCases
 
-    /// Calls the body until buffers have their size, then once between the marks.
+    /// Calls the body until its buffers have reached their size, and then once more between the counting marks.
     /// - Returns: allocations per operation; `nil` where they cannot be counted.
     func count() throws -> Double? {
         let body = try prepare()
@@ -37,7 +37,7 @@ struct MicroCase: Sendable {
         let body = try prepare()
         try body()
         var best = Double.infinity
-        // At least a quarter of a second altogether, so that the clock's step does not show.
+        // Measure for at least a quarter of a second in total, so that the clock's resolution does not show.
         let begin = processorSeconds()
         while processorSeconds() - begin < 0.25 {
             var calls = 0
@@ -54,7 +54,7 @@ struct MicroCase: Sendable {
     }
 }
 
-/// Why a case could not be prepared, or did something else than it should.
+/// The error of a case that could not be prepared, or did not do what it should.
 struct MicroError: Error, CustomStringConvertible {
     let description: String
 

@@ -8,18 +8,19 @@ import ConclaveWire
 /// A server without sockets, on a log in memory, with one client.
 struct SampleServer {
     private(set) var replica: ReplicaMachine
-    /// Of the last turn.
+    /// The output of the last turn.
     private(set) var output = ReplicaOutput()
-    /// To the client.
+    /// The number of bytes that have been sent to the client.
     private(set) var sentBytes = 0
     private(set) var isServing = false
     private var performer: StoragePerformer<MemoryDisk>
     private var connection: ConnectionID?
     private var moment = Moment(Instant(milliseconds: 1_000_000), WallTime(milliseconds: 1_700_000_000_000))
-    /// Stands in for the log's thread, if there is one: it is of a later epoch, and so covers every transaction.
+    /// If set, this receipt answers every storage request in place of the log's thread. It is from a later epoch, so it
+    /// covers every transaction.
     private var receipt: DurableReceipt?
 
-    /// What the client sends first, one after the other: it opens a session and creates its node.
+    /// The first messages of the client, in order. They open a session and create its node.
     static var opening: [[UInt8]] {
         var writer = ByteWriter()
         writer.writeConnectFrame(
@@ -49,7 +50,7 @@ struct SampleServer {
         handle(.tick)
     }
 
-    /// From the client, which connects with its first bytes.
+    /// Receives bytes from the client. The first bytes also open its connection.
     mutating func receive(_ bytes: [UInt8]) {
         let id = connection ?? replica.connectionOpened(peer: "127.0.0.1:4000", peerAddress: "127.0.0.1", at: moment)
         connection = id
@@ -61,8 +62,8 @@ struct SampleServer {
         replica.received(bytes.span, on: link, port, at: moment)
     }
 
-    /// Does what the machine wants of its disk and for its client.
-    /// - Returns: whether anything may follow from that, or from ``output``.
+    /// Carries out the machine's storage requests, and flushes its output to the client.
+    /// - Returns: whether more work may follow from that, or from ``output``.
     mutating func endTurn() throws -> Bool {
         output.removeAll()
         replica.takeOutput(into: &output, endsTurn: true)
@@ -75,12 +76,12 @@ struct SampleServer {
         return hasWork
     }
 
-    /// From now on only the work of the loop's thread is done.
+    /// Stops writing the log, so that only the work of the event loop's thread is measured from now on.
     mutating func stopLogging() throws {
         receipt = try performer.store.append(LogBatch([Proposal(.sampleSet(Zxid(epoch: 1, counter: 1)))]))
     }
 
-    /// As in a real server, the request is gone before its report.
+    /// Performs the next storage request. As in a real server, the request is released before its report is handled.
     @inline(never)
     private mutating func performNext() throws -> StorageReport? {
         let request = output.storage.removeFirst()
@@ -94,8 +95,9 @@ extension Sample {
 }
 
 extension MicroCase {
-    /// A request that is sent so often in each turn of a server.
-    /// - Parameter start: makes what delivers bytes, and says how many the client has got so far.
+    /// Creates a case that sends a request `once` times in each turn of a server.
+    /// - Parameter start: returns a function that delivers bytes to the server, and returns how many bytes the client
+    ///   has received so far.
     init(
         _ name: String, _ text: String, sending request: ClientRequest, at once: Int,
         _ start: @escaping @Sendable () throws -> ([UInt8]) throws -> Int
@@ -115,6 +117,6 @@ extension MicroCase {
         }
     }
 
-    /// Length, header and a stat, which an error does not have.
+    /// The size of the shortest successful reply: length, header and a stat. An error has no stat.
     private static let leastReplyBytes = 4 + 16 + 68
 }

@@ -5,9 +5,9 @@ import ConclaveTree
 struct TreeBenchmark {
     let count: Int
     let value = [UInt8](repeating: UInt8(ascii: "x"), count: 100)
-    /// Every path, `/bench/n00000042`, one behind the other, as requests bring them in a warm buffer.
+    /// All paths, such as `/bench/n00000042`, concatenated in one buffer, as requests bring them in a warm buffer.
     let paths: [UInt8]
-    /// The same in random order.
+    /// The same paths in random order.
     let shuffledPaths: [UInt8]
     let pathBytes: Int
 
@@ -19,7 +19,8 @@ struct TreeBenchmark {
         shuffledPaths = Self.join((0..<count).shuffled(using: &random))
     }
 
-    /// Without an array for each path, which would leave holes for the tree to fill and spoil its memory figure.
+    /// Concatenates the paths without keeping an array for each. Such arrays would leave holes in the heap, which the
+    /// tree would fill, distorting its memory figure.
     private static func join(_ numbers: [Int]) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(numbers.count * path(0).count)
@@ -176,7 +177,7 @@ struct TreeBenchmark {
     }
 }
 
-/// One change and a thousand connections that watch the node.
+/// Measures one change to a node that a thousand connections watch.
 func benchmarkWatches() {
     var watches = WatchTable()
     var notifications = WatchNotifications()

@@ -53,7 +53,7 @@ package enum Catalogue {
         },
     ]
 
-    /// Those that Redis can do, under the same names.
+    /// The workloads that Redis can run, under the same names.
     package static let atRedis: [Entry] = [
         entry("get-1x1", "GET") { RedisWorkload(.get, connections: 1, depth: 1) },
         entry("set-1x1", "SET") { RedisWorkload(.set, connections: 1, depth: 1) },
@@ -63,7 +63,8 @@ package enum Catalogue {
         entry("claim-64x1", "SET NX PX") { RedisWorkload(.lock, connections: 64, depth: 1) },
     ]
 
-    /// At a fixed rate, whatever is in flight: latency is counted from when a request was due.
+    /// Returns workloads that send at a fixed rate, however many requests are in flight. Latency is counted from when a
+    /// request was due.
     package static func rates(reads: [Int], writes: [Int]) -> [Entry] {
         reads.map { rate in
             entry("get-rate-\(rate)", "getData, \(rate) a second on 16 connections", rate: Double(rate)) {
@@ -77,7 +78,7 @@ package enum Catalogue {
             }
     }
 
-    /// Reads in 100, as in the figure of the ZooKeeper paper.
+    /// Mixed workloads by their percentage of reads, as in the figure of the ZooKeeper paper.
     package static let ratios: [Entry] = [0, 10, 25, 50, 75, 90, 100].map { percent in
         entry("ratio-\(percent)", "\(percent)% getData, the rest setData; 16 connections with 8 in flight each") {
             MixedWorkload(connections: 16, depth: 8, readPercent: percent)

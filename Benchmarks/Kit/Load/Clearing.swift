@@ -2,22 +2,22 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 
-/// Removes what load has left at a server that goes on afterwards.
+/// Removes the nodes that a load has left on a server that keeps running afterwards.
 package struct Clearing {
     private static let inFlight = 512
     private let lane: Lane
 
     package init(_ address: SocketAddress) throws { lane = try Lane(index: 0, to: address) }
 
-    /// Everything that the raw loads make.
+    /// Removes all nodes that the raw loads create.
     package func clearLoads() throws { try remove(LoadTree.root) }
 
-    /// Children of the root whose names begin so, with everything below them.
+    /// Removes the children of the root whose names begin with `prefix`, with everything below them.
     package func clear(prefix: String) throws {
         for name in try children("/") where name.hasPrefix(prefix) { try remove("/" + name) }
     }
 
-    /// A node with everything below it, many deletes in flight. That a node is gone already is no error.
+    /// Removes a subtree, with many deletes in flight. A node that is already gone is not an error.
     package func remove(_ path: String) throws {
         let names = try children(path)
         var left = names[...]
@@ -27,7 +27,7 @@ package struct Clearing {
             let frames = some.map { name in
                 Frames.make(.delete(path: NodePath("\(path)/\(name)"), version: -1))
             }
-            // Those with children of their own are refused, and emptied first.
+            // The server refuses to delete a node that has children, so empty such nodes first.
             for (name, error) in zip(some, try lane.call(frames)) where error == -111 { try remove("\(path)/\(name)") }
         }
         try lane.call(.delete(path: NodePath(path), version: -1))

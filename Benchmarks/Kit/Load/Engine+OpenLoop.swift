@@ -1,13 +1,14 @@
 import ConclaveCore
 import ConclaveSystem
 
-/// The load of users who do not wait for each other.
+/// An open-loop load, as from users who do not wait for each other.
 ///
-/// A closed loop stops asking while the server stalls, so that a stall of a second costs one slow request. Here a request has a
-/// due time that nothing moves: it is sent as soon as it can be, and its latency counts from when it was due, so that a
-/// stall of a second shows in every request that fell into it.
+/// A closed loop stops sending while the server stalls, so a stall of a second shows as only one slow request. Here
+/// each request has a fixed due time. It is sent as soon as possible, and its latency counts from its due time, so a
+/// stall shows in every request that was due during it.
 extension Engine {
-    /// More than this are not in flight on a connection; further ones wait here, and their latency grows with them.
+    /// The most requests in flight on one connection. Further requests wait in the generator, and that wait counts
+    /// towards their latency.
     static let inFlightLimit = 1_000
     func openLoop(_ workload: inout some Workload, _ run: inout LoadRun, rate: Double) throws {
         guard rate >= 1, rate <= 10_000_000 else { throw LoadError("a rate of \(rate) requests a second") }
@@ -18,7 +19,7 @@ extension Engine {
         let deadline = schedule.end + patienceMilliseconds * 1_000_000
         var now = start
         var inFlight = 0
-        // On whose connection the next request goes out, and on which ones something waits to.
+        // The connection on which the next request goes out, and the connections that have output to flush.
         var turn = 0
         var touched: [Lane] = []
         while schedule.isOpen || inFlight > 0 {
@@ -53,7 +54,8 @@ extension Engine {
                 try run.flush(lane)
             }
         }
-        // A server that keeps up has answered at the end; one that does not has taken longer.
+        // A server that keeps up has answered by the scheduled end. For a slower one, the measured time extends to its
+        // last answer.
         run.end(at: max(now, schedule.end))
     }
 
@@ -79,7 +81,7 @@ extension Engine {
         var left: Int { count - number }
         var next: Int64? { isOpen ? start + Int64(Double(number) * nanosecondsEach) : nil }
 
-        /// When the next request was due, if that has come.
+        /// Returns the due time of the next request, if that time has come.
         func due(by now: Int64) -> Int64? {
             guard let next, next <= now else { return nil }
             return next

@@ -2,24 +2,27 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveTLS
 
-/// Puts a workload on a server for a time and counts what comes back. One thread, one poller.
+/// Puts a workload on a server for a time and counts the replies. It uses one thread and one poller.
 ///
-/// Per turn and connection there is one recv(2) and one send(2): requests that replies make room for leave together.
+/// In each turn there is one recv(2) and one send(2) per connection, so the requests that follow a batch of replies are
+/// sent together.
 package struct Engine: Sendable {
     package var address: SocketAddress
     /// For workloads at a secure port.
     package var tls: TLSContext?
-    /// Whether Redis answers there; see ``Catalogue/atRedis``.
+    /// Whether the server is Redis; see ``Catalogue/atRedis``.
     package var isRedis = false
     package var server: ServerProcess?
     package var warmUpMilliseconds: Int64
     package var measuredMilliseconds: Int64
-    /// Requests a second, sent whether or not earlier ones are answered; `nil` for as many as are answered.
+    /// The requests per second, which are sent whether or not earlier ones are answered. If this is `nil`, each answer
+    /// triggers the next request.
     package var rate: Double?
-    /// With a rate: how long after the end answers are waited for. What is missing then has failed.
+    /// With a fixed rate, how long to wait for answers after the end. Requests that are still unanswered then count as
+    /// failed.
     var patienceMilliseconds: Int64 = 10_000
 
-    /// - Parameter server: whose processor time and memory are measured too.
+    /// - Parameter server: the processes whose processor time and memory are measured too.
     package init(
         address: SocketAddress, server: ServerProcess?, warmUpMilliseconds: Int64, measuredMilliseconds: Int64,
         rate: Double? = nil
@@ -67,7 +70,7 @@ package struct Engine: Sendable {
         return try perform(SetWorkload(connections: 1, depth: 1))
     }
 
-    /// As many requests in flight as the workload wants: every reply makes room for the next request.
+    /// Keeps as many requests in flight as the workload asks for, by sending a new request for every reply.
     private func closedLoop(_ workload: inout some Workload, _ run: inout LoadRun) throws {
         var now = SystemClock.now().nanoseconds
         let begin = now + warmUpMilliseconds * 1_000_000
@@ -76,7 +79,8 @@ package struct Engine: Sendable {
             for _ in 0..<workload.depth { workload.send(on: lane, at: now) }
             try run.flush(lane)
         }
-        // Awaited on a single connection: recv(2) itself waits, and the poller would only add to what the generator takes.
+        // With one request in flight on one connection, block in recv(2). The poller would only add to the generator's
+        // overhead.
         if run.lanes.count == 1, workload.depth == 1 {
             return try awaitedLoop(run.lanes[0], begin, end, &workload, &run)
         }
@@ -164,7 +168,7 @@ struct LoadRun: ~Copyable {
 
     mutating func close() { poller.close() }
 
-    /// The warm-up is over; called again it does nothing.
+    /// Ends the warm-up. Later calls do nothing.
     mutating func begin(at now: Int64, countingFrom first: Int64 = .min) {
         guard started == nil else { return }
         histogram = Histogram()
@@ -181,7 +185,7 @@ struct LoadRun: ~Copyable {
 
     func lane(of event: Int) -> Lane { lanes[Int(poller.event(at: event).key)] }
 
-    /// Takes what has come on a connection; `now` is asked for once it is there.
+    /// Handles the replies that have arrived on a connection. `now` is evaluated only after they have been read.
     /// - Returns: how many requests were answered.
     mutating func receive(
         on lane: Lane, now: @autoclosure () -> Int64, _ workload: inout some Workload

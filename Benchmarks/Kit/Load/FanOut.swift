@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 
-/// One write, heard by many: connections that each watch the same node, and the time from the write to the last event.
+/// Measures the time from one write until the last of many connections that watch the node has received its event.
 struct FanOut {
     static let name = "fanout"
     let engine: Engine
@@ -32,7 +32,7 @@ struct FanOut {
                 lane.queue(watch, at: 0)
                 try lane.flush()
             }
-            // Every watch is set when its reply is here.
+            // Wait for all replies, which confirm that the watches are set.
             try collect(lanes, &poller, events: false)
             let before = engine.server?.processorSeconds() ?? 0
             let own = Generator.processorSeconds()

@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 
-/// Sessions that do nothing but tell that they live, the engine's rate in pings a second altogether.
+/// Sessions that only send pings. The engine's rate is the total number of pings per second.
 package struct IdleSessions {
     private let engine: Engine
     private let count: Int

@@ -4,16 +4,16 @@ import ConclaveTLS
 import ConclaveWire
 import Foundation
 
-/// One connection: bytes waiting to be sent, bytes received, and when each request in flight was sent.
+/// One connection, with its unsent bytes, its received bytes, and the send time of each request in flight.
 ///
-/// Replies to requests come in order, so that a ring of send times is all it takes to know every latency.
+/// Replies come in the order of their requests, so a ring of send times is enough to compute every latency.
 final class Lane {
     let index: Int
     let socket: Socket
     private(set) var interest: Interest = .readable
     private var output: [UInt8] = []
     private var tls: TLSEngine?
-    /// With TLS: what `output` has become, and is not sent yet.
+    /// With TLS, the encrypted records that have been made from `output` but not yet sent.
     private var records: [UInt8] = []
     private var sentBytes = 0
     private var input: UnsafeMutableRawBufferPointer
@@ -23,13 +23,13 @@ final class Lane {
     private var oldest = 0
     private(set) var inFlight = 0
     private var xid: Int32 = 0
-    /// How long an answer may take while waiting for it.
+    /// The timeout of a blocking wait for an answer.
     private let patienceMilliseconds: Int64
     private var isWaiting = false
-    /// The server is Redis: no session, and replies of another form.
+    /// Whether the server is Redis, which has no sessions and a different format of replies.
     let isRedis: Bool
 
-    /// Connects and opens a session, waiting for it.
+    /// Connects and opens a session, blocking until the session is established.
     init(
         index: Int, to address: SocketAddress, timeoutMilliseconds: Int32 = 30_000,
         patienceMilliseconds: Int64 = 60_000,
@@ -62,14 +62,14 @@ final class Lane {
 
     // MARK: Sending
 
-    /// Queues a request made before; only its xid is filled in.
+    /// Queues a prebuilt request, filling in only its xid.
     func queue(_ frame: [UInt8], at now: Int64) {
         let start = output.count
         output.append(contentsOf: frame)
         stamp(start, now)
     }
 
-    /// Queues a request that keeps the xid which it was made with, as pings have one of their own.
+    /// Queues a request without changing its xid. Pings need this, because their xid is fixed.
     func queueAsIs(_ frame: [UInt8], at now: Int64) {
         output.append(contentsOf: frame)
         noteTime(now)
@@ -102,7 +102,7 @@ final class Lane {
         oldest = 0
     }
 
-    /// One send(2) of everything queued. Afterwards `interest` says whether the rest waits for room.
+    /// Sends the queued bytes with one send(2). Afterwards `interest` says whether some of them still wait for room.
     func flush() throws {
         if let tls { return try flush(through: tls) }
         guard sentBytes < output.count else {
@@ -126,14 +126,14 @@ final class Lane {
 
     // MARK: Receiving
 
-    /// One recv(2), then every whole frame in it.
+    /// Calls recv(2) once, and passes on every complete frame.
     /// - Parameter take: gets each payload, which is valid during the call.
     func receive(_ take: (UnsafeRawBufferPointer) throws -> Void) throws {
         guard try fill() else { return }
         while let frame = nextFrame() { try take(frame) }
     }
 
-    /// From now on receiving waits until something comes.
+    /// Switches the socket to blocking mode, so that receiving waits for data.
     func waitInReceive() throws {
         try socket.descriptor.setNonBlocking(false)
         var limit = timeval(tv_sec: Int(patienceMilliseconds / 1_000), tv_usec: 0)
@@ -144,7 +144,7 @@ final class Lane {
         isWaiting = true
     }
 
-    /// When the request was sent whose reply has come.
+    /// Marks the oldest request as answered, and returns the time at which it was sent.
     func answered() throws -> Int64 {
         guard inFlight > 0 else { throw LoadError("a reply to nothing") }
         let time = times[oldest]
@@ -232,7 +232,7 @@ final class Lane {
         interest = records.isEmpty ? .readable : [.readable, .writable]
     }
 
-    /// Replaces the records that have just been received by what they say.
+    /// Replaces the TLS records that have just been received with their plaintext.
     private func decrypt(_ count: Int, _ tls: TLSEngine) throws {
         let received = UnsafeRawBufferPointer(rebasing: input[inputEnd...].prefix(count)).bindMemory(to: UInt8.self)
         var rest = try tls.open(received.span, records: &records)[...]
@@ -245,7 +245,7 @@ final class Lane {
         }
     }
 
-    // MARK: Waiting, for setting up
+    // MARK: Blocking calls for the setup
 
     /// Sends a request and waits for its reply; events in between are dropped.
     @discardableResult

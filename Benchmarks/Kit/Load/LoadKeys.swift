@@ -2,10 +2,10 @@ import ConclaveIdentity
 import ConclaveSystem
 import ConclaveTLS
 
-/// One certificate for 127.0.0.1 that servers and generator both show and trust.
+/// One certificate for 127.0.0.1, which both the servers and the generator present and trust.
 package struct LoadKeys: Sendable {
     package let context: TLSContext
-    /// For a server's configuration file.
+    /// The lines for a server's configuration file.
     package let lines: [String]
 
     /// Writes the key into a folder that exists.

@@ -1,23 +1,23 @@
 import ConclaveCore
 
-/// What a run found.
+/// The result of one run.
 package struct Measurement: Sendable {
-    /// Only of operations that succeeded.
+    /// The latencies of the operations that succeeded.
     package var histogram: Histogram
-    /// At a fixed rate: by how much requests left later than they were due. Where this is much, the generator was too slow.
+    /// At a fixed rate, how late the requests were sent. High values mean that the generator was too slow.
     package var lateness: Histogram?
     package var seconds: Double
-    /// Of operations that were refused, answered with something else than was asked for, or not at all in time.
+    /// The operations that were refused, got a wrong answer, or got no answer in time.
     package var failures = Failures()
     package var serverProcessorSeconds: Double?
     package var generatorProcessorSeconds: Double
     package var residentBytes: Int?
-    /// What the servers' processes had storage write.
+    /// The bytes that the servers' processes caused to be written to storage.
     package var storageBytes: Int?
 
     package var perSecond: Double { Double(histogram.count) / seconds }
 
-    /// The numbers under their names in results; latencies and processor time in microseconds.
+    /// The figures by the names that they have in the results. Latencies and processor times are in microseconds.
     package var values: [String: Double] {
         let count = Double(max(histogram.count, 1))
         var values: [String: Double] = [
@@ -37,7 +37,7 @@ package struct Measurement: Sendable {
     }
 }
 
-/// Operations that failed: how many, and what was said of the first.
+/// The number of operations that failed, and the error of the first one.
 package struct Failures: Sendable {
     package private(set) var count = 0
     package private(set) var first = ""
@@ -48,7 +48,7 @@ package struct Failures: Sendable {
         count += times
     }
 
-    /// For people; `nil` if nothing failed.
+    /// Returns a sentence about the failures, or `nil` if nothing failed.
     package func text(of all: Int) -> String? {
         count == 0 ? nil : "\(count) of \(all) operations failed, the first with: \(first)"
     }

@@ -8,12 +8,12 @@ struct RedisWorkload: Workload {
     let kind: Kind
     let connections: Int
     let depth: Int
-    /// What each lane sends, round and round, and how far it is.
+    /// The commands that each lane sends in a cycle, and each lane's position in its cycle.
     private var commands: [[[UInt8]]] = []
     private var turns: [Int] = []
 
     private static let value = String(repeating: "v", count: 100)
-    /// Only the holder may release.
+    /// A script that releases the lock only for its holder.
     private static let release = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1]) or 0"
 
     init(_ kind: Kind, connections: Int, depth: Int) {
@@ -66,7 +66,7 @@ struct RedisWorkload: Workload {
         Array(("*\(words.count)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()).utf8)
     }
 
-    /// A line, or a string with its length in front; `nil` if it has not come whole.
+    /// Returns the first reply, which is a line or a length-prefixed string, or `nil` if it is still incomplete.
     static func firstReply(in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard let lineEnd = bytes.firstIndex(of: UInt8(ascii: "\n")) else { return nil }
         var end = lineEnd + 1

@@ -1,13 +1,13 @@
 import Foundation
 
-/// What the processes of a server or an ensemble have used so far: their processor clocks, /proc/PID/status and
-/// /proc/PID/io.
+/// Reads the resource usage of the processes of a server or an ensemble, from their processor clocks, /proc/PID/status
+/// and /proc/PID/io.
 package struct ServerProcess: Sendable {
     package let pids: [Int32]
 
     package init(pid: Int32) { pids = [pid] }
 
-    /// Several that are counted together.
+    /// Combines several processes, whose usage is summed.
     package init(pids: [Int32]) { self.pids = pids }
 
     /// User and system time of all threads, in seconds, to the nanosecond: clock_getcpuclockid(3).
@@ -16,10 +16,10 @@ package struct ServerProcess: Sendable {
     /// Resident memory in bytes.
     package func residentBytes() -> Int? { sum(Self.residentBytes) }
 
-    /// Bytes that storage was made to write, in whole pages.
+    /// The bytes that the processes caused to be written to storage, in whole pages.
     package func storageBytes() -> Int? { sum(Self.storageBytes) }
 
-    /// `nil` if one of them does not tell, or there is none.
+    /// Sums a value over the processes. Returns `nil` if there are none, or if the value of one is unavailable.
     private func sum<N: AdditiveArithmetic>(_ of: (Int32) -> N?) -> N? {
         var sum = N.zero
         for pid in pids {
@@ -60,7 +60,7 @@ package struct ServerProcess: Sendable {
     }
 }
 
-/// What this process itself has used, to show that the generator is cheap beside the server.
+/// The resource usage of this process, which shows whether the generator is cheap compared with the server.
 package enum Generator {
     package static func processorSeconds() -> Double { ServerProcess(pid: getpid()).processorSeconds() ?? 0 }
 }

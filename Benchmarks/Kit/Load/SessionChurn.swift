@@ -2,17 +2,18 @@ import ConclaveCore
 import ConclaveSystem
 import ConclaveWire
 
-/// Sessions opened and closed: connect, ConnectRequest, response, closeSession, reply, close; so many at the same time.
+/// Opens and closes sessions, `atOnce` of them at a time. Each goes through connect, ConnectRequest, response,
+/// closeSession, reply and close.
 struct SessionChurn {
     static let name = "sessions"
     let engine: Engine
     let atOnce: Int
 
-    /// One life after the other on one slot.
+    /// The state of one session. Each slot runs one session after another.
     private struct Life {
         var socket: Socket
         var begun: Int64
-        /// What has come of the present frame.
+        /// The bytes of the current frame that have arrived so far.
         var received: [UInt8] = []
         /// How many frames have come: the response, then the reply to closeSession.
         var frames = 0
@@ -102,7 +103,7 @@ struct SessionChurn {
         lives[slot].interest = .readable
     }
 
-    /// Returns whether the life is over.
+    /// Handles incoming bytes, and returns whether the session is over.
     private func receive(
         _ slot: Int, _ lives: inout [Life], _ poller: inout SystemPoller, _ close: [UInt8]
     ) throws -> Bool {
@@ -127,11 +128,11 @@ struct SessionChurn {
         lives[slot].received.removeFirst(expected)
         lives[slot].frames += 1
         guard lives[slot].frames == 1 else {
-            // Behind length, xid and zxid stands the error.
+            // The error code follows the length, the xid and the zxid.
             if frame[16..<20].contains(where: { $0 != 0 }) { lives[slot].failure = "closeSession was refused" }
             return true
         }
-        // Behind length and version stands the negotiated time-out: 0 means that there is no session.
+        // The negotiated timeout follows the length and the version. A timeout of 0 means that there is no session.
         guard frame[8..<12].contains(where: { $0 != 0 }) else {
             lives[slot].failure = "no session was opened"
             return true
@@ -142,8 +143,8 @@ struct SessionChurn {
         return false
     }
 
-    /// Length, version, time-out, session, password with its length, readOnly.
+    /// The size of a connect response: length, version, timeout, session, password with its length, and readOnly.
     private static let responseBytes = 4 + 4 + 4 + 8 + 4 + 16 + 1
-    /// Length and header.
+    /// The size of an empty reply: length and header.
     private static let replyBytes = 4 + 16
 }

@@ -46,28 +46,29 @@ package struct FirstWrite {
 
     package init(address: SocketAddress) { self.address = address }
 
-    /// Tries again every two milliseconds.
-    /// - Parameter ended: says why there is nothing to wait for any more.
+    /// Retries a write every two milliseconds until it succeeds.
+    /// - Parameter ended: returns a reason to stop waiting, or `nil` to go on.
     package func wait(_ ended: () -> String?) throws {
         let deadline = SystemClock.now().advanced(byMilliseconds: Int64(limitSeconds) * 1_000)
         while true {
             if let reason = ended() { throw LoadError(reason) }
             guard SystemClock.now() < deadline else { throw LoadError("no write within \(limitSeconds) s") }
             do {
-                // Apache's server now and then never reads a connection made while it starts: then another one is tried.
+                // Apache's server sometimes never reads a connection that was made while it was starting, so give up
+                // soon and try another.
                 let lane = try Lane(index: 0, to: address, patienceMilliseconds: 500)
                 try LoadTree.ensure("/conclave-load-first-write", lane)
                 try lane.call(.delete(path: NodePath("/conclave-load-first-write"), version: -1))
                 return
             } catch {
-                // Not serving yet: refused, closed, or no session.
+                // The server does not serve yet: it refused the connection, closed it, or opened no session.
                 usleep(2000)
             }
         }
     }
 }
 
-/// Whether anybody is there.
+/// Checks whether a server answers.
 package enum Probe {
     /// Opens a session and closes it again.
     package static func openSession(at address: SocketAddress) throws {

@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveWire
 
-/// Watches, many to a session, each on a path of its own; the sessions live as long as this value.
+/// Sets many watches per session, each on a different path. The sessions live as long as this object.
 package final class WatchFill {
     private static let inFlight = 500
-    /// So many of the paths are nodes; the others can be watched as well.
+    /// This many of the watched paths are nodes. The others do not exist, but can be watched too.
     private static let nodes = 1_000
     private let engine: Engine
     private let perSession: Int
@@ -28,7 +28,7 @@ package final class WatchFill {
                     return Frames.make(.exists(path: NodePath(path), watch: true))
                 }
                 let errors = try lane.call(frames)
-                // No node is an answer as well, and leaves a watch.
+                // The error `noNode` (-101) is a valid answer too, and still sets a watch.
                 if let error = errors.first(where: { $0 != 0 && $0 != -101 }) {
                     throw LoadError("a watch was refused with error \(error)")
                 }

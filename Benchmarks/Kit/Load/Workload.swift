@@ -7,11 +7,11 @@ protocol Workload: Sendable {
     static var name: String { get }
     var connections: Int { get }
     var depth: Int { get }
-    /// Makes the nodes it needs; runs before the clock, on a lane of its own.
+    /// Creates the nodes that the workload needs. It runs before the measurement, on a separate lane.
     mutating func prepare(_ lane: Lane) throws
     /// Queues the next request of a lane, exactly one.
     mutating func send(on lane: Lane, at now: Int64)
-    /// A reply came. Returns whether it counts as one operation; throws if the operation failed.
+    /// Handles a reply. Returns whether it counts as one operation, and throws if the operation failed.
     mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool
 }
 
@@ -32,7 +32,7 @@ enum LoadTree {
         guard error == 0 || error == -110 else { throw LoadError("create \(path): error \(error)") }
     }
 
-    /// The root, and `count` nodes below `name`; returns their paths.
+    /// Creates the root and `count` nodes below `name`, and returns the paths of those nodes.
     static func nodes(_ name: String, _ count: Int, _ lane: Lane, bytes: Int = 100) throws -> [String] {
         try ensure(root, lane)
         try ensure("\(root)/\(name)", lane)

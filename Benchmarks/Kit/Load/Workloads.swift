@@ -26,7 +26,7 @@ struct GetWorkload: Workload {
         turn &+= 1
     }
 
-    /// Header, length of the data, data, Stat.
+    /// The size of a reply: header, length of the data, data and stat.
     private var replyBytes: Int { 16 + 4 + bytes + 68 }
 
     mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
@@ -37,7 +37,7 @@ struct GetWorkload: Workload {
     }
 }
 
-/// A strong read, awaited: `sync` and `getData` in one piece.
+/// Awaited strong reads, each of which sends `sync` and `getData` together.
 struct LatestWorkload: Workload {
     static let name = "latest"
     let connections = 1
@@ -59,7 +59,8 @@ struct LatestWorkload: Workload {
     }
 }
 
-/// Each connection takes a first-come lock of its own and releases it: an ephemeral node is created and deleted. Both count as one.
+/// Each connection takes its own first-come lock and releases it, by creating and deleting an ephemeral node. The two
+/// requests count as one operation.
 struct LockWorkload: Workload {
     static let name = "claim"
     let connections: Int
@@ -72,7 +73,7 @@ struct LockWorkload: Workload {
         holds = Array(repeating: false, count: connections)
     }
 
-    /// New ones for every run: the last may have left its locks taken.
+    /// Returns new paths for every run, because the previous run may have left its locks taken.
     static func paths(_ count: Int) -> [String] {
         let run = SystemClock.now().milliseconds
         return (0..<count).map { "\(LoadTree.root)/\(run)-\($0)" }
@@ -161,7 +162,7 @@ struct NodeMaker {
     init(prefix: String, data: [UInt8]) {
         let placeholder = String(repeating: "0", count: Self.digits)
         frame = Frames.make(Frames.create(prefix + placeholder, data))
-        // Length, header, length of the path, path.
+        // The digits end the path, which follows the frame's length, the header and the path's length.
         digitsEnd = 4 + 8 + 4 + prefix.utf8.count + Self.digits
     }
 
@@ -244,7 +245,7 @@ struct EphemeralWorkload: Workload {
     mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
         let header = ReplyFields(payload)
         guard header.error == 0 else { throw LoadError("ephemeral: error \(header.error)") }
-        // The reply to a create carries a path, that to a delete nothing.
+        // The reply to a create carries a path, whereas the reply to a delete has no body.
         if payload.count > 20 { made[lane.index].append(Array(payload[20...])) }
         return true
     }

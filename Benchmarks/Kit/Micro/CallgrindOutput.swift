@@ -1,6 +1,6 @@
 import Foundation
 
-/// What valgrind's callgrind wrote: instructions between two marks.
+/// Reads the output of valgrind's callgrind, which counts the instructions between two marks.
 package enum CallgrindOutput {
     /// The sum in one file: its `totals:` or `summary:` line, whose first number counts instructions.
     package static func instructions(in text: String) -> Double? {

@@ -3,7 +3,7 @@ import Foundation
 /// What one micro benchmark counted, per operation.
 package struct MicroCounts: Equatable, Sendable {
     package let name: String
-    /// `nil` where nothing on this machine counts them.
+    /// `nil` if this machine has no means of counting instructions.
     package var instructions: Double?
     package var allocations: Double?
 
@@ -14,10 +14,11 @@ package struct MicroCounts: Equatable, Sendable {
     }
 }
 
-/// The committed limits of the micro benchmarks, and how counts are judged by them.
+/// The committed limits of the micro benchmarks, and the check of counts against them.
 ///
-/// One line for each: name, instructions, allocations, both per operation. Lines that begin with `#` are comments; the line
-/// `platform NAME` says whose instructions were counted, for another processor's cannot be compared.
+/// The file has one line for each benchmark, with its name and its instructions and allocations per operation. Lines
+/// that begin with `#` are comments. The line `platform NAME` says on which platform the instructions were counted,
+/// because the counts of different processors cannot be compared.
 package struct MicroThresholds: Equatable, Sendable {
     package struct Limit: Equatable, Sendable {
         package let name: String
@@ -28,9 +29,9 @@ package struct MicroThresholds: Equatable, Sendable {
     package let platform: String
     package let limits: [Limit]
 
-    /// How far above what was counted a new limit is set: compilers and libraries move the counts a little.
+    /// The factor by which a new limit exceeds the count, because compilers and libraries shift the counts a little.
     static let slack = 1.05
-    /// Below this share of its limit a count has improved so much that the limit is worth nothing any more.
+    /// A count below this share of its limit has improved so much that the limit no longer guards it.
     static let improvement = 0.8
 
     package init(_ text: String) throws(LoadError) {
@@ -61,7 +62,8 @@ package struct MicroThresholds: Equatable, Sendable {
         limits = counts.map { count in
             Limit(
                 name: count.name, instructions: ((count.instructions ?? 0) * Self.slack).rounded(.up),
-                // A whole allocation more per operation is always a change; parts come from buffers that grow.
+                // Keep fractions, which come from growing buffers. One whole allocation more per operation is always a
+                // real change.
                 allocations: ((count.allocations ?? 0) * Self.slack * 100).rounded(.up) / 100)
         }
     }
@@ -82,9 +84,9 @@ package struct MicroThresholds: Equatable, Sendable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// What is to be said about the counts.
+    /// The result of comparing the counts with the limits.
     package struct Judgement: Equatable, Sendable {
-        /// Limits passed, and cases and limits that do not belong together.
+        /// The limits that were exceeded, the cases without a limit, and the limits without a case.
         package var failures: [String] = []
         /// What was not compared, and limits that have become too generous.
         package var notes: [String] = []

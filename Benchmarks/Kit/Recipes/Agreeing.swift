@@ -39,7 +39,8 @@ extension RecipeMeasurement {
         }
     }
 
-    /// What people do without agreements. Who dies between the writes leaves them half done.
+    /// The usual alternative to an agreement: three writes under a lock. A client that dies between the writes leaves
+    /// them half done.
     private static func lockedWrites(_ name: String, coordinators: Int) -> RecipeMeasurement {
         RecipeMeasurement(name: name, text: "a lock around three writes, at a concurrency of \(coordinators)") {
             environment in

@@ -20,7 +20,7 @@ extension RecipeMeasurement {
         let path = environment.folder + "/group"
         let group = Group(clients[0], at: path)
         let followers = (clients.count - 1) * followersEach
-        // Somebody who stays: the followers' first look has something to show.
+        // One member stays throughout, so that the followers' first list is not empty.
         let resident = try await group.join(as: "resident")
         let (arrivals, arrived) = AsyncStream.makeStream(of: [String].self)
         let rounds = 20
@@ -35,7 +35,7 @@ extension RecipeMeasurement {
                 }
             }
             var looks = arrivals.makeAsyncIterator()
-            /// Waits until every follower has told of this member, or of its absence.
+            /// Waits until every follower has reported this member's presence, or its absence.
             func all(see name: String, _ isThere: Bool) async {
                 var count = 0
                 while count < followers, let names = await looks.next(isolation: #isolation) {
@@ -53,7 +53,7 @@ extension RecipeMeasurement {
                 await all(see: "member-\(round)", false)
             }
             tasks.cancelAll()
-            // Following ends with the tasks; the resident stays as long as it is followed.
+            // The resident leaves only after the followers' tasks have ended.
             while let result = await tasks.nextResult() { _ = result }
             await resident.leave()
             times.removeFirst()

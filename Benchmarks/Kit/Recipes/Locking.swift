@@ -72,7 +72,7 @@ extension RecipeMeasurement {
         }
     }
 
-    /// Everybody wants the same lock all the time, each with a session of its own.
+    /// Measures hand-offs among `count` sessions that all compete for the same lock all the time.
     private static func handoffs(_ count: Int) -> RecipeMeasurement {
         RecipeMeasurement(name: "handoff-\(count)", text: "a lock goes from one to the next of \(count) sessions") {
             environment in

@@ -53,7 +53,7 @@ extension RecipeMeasurement {
                     }
                 }
             }
-            // Round 0 is the value that was there; the first one published is not counted either.
+            // Round 0 is the initial value. Neither it nor the first published value is counted.
             var times: [Double] = []
             var (round, count, begin) = (0, 0, ContinuousClock.now)
             for await arrival in arrivals where arrival == round {

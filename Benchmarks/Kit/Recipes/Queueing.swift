@@ -58,7 +58,8 @@ extension RecipeMeasurement {
         }
     }
 
-    /// Items a second, from a queue with 2,000 for each second of measuring.
+    /// Measures the items per second that the body takes from a queue, which is filled with 2,000 items for each second
+    /// of measuring.
     private static func drain(
         _ environment: RecipeEnvironment, _ queue: DistributedQueue<[UInt8]>, _ body: (Int) async throws -> Void
     ) async throws -> RecipeFigure {

@@ -1,8 +1,9 @@
-/// Decides which runs of a body count towards a rate, when several contenders run it again and again.
+/// Decides which runs of a body count towards a rate, when several contenders run it repeatedly.
 ///
-/// A turn is as many runs as there are contenders. The warm-up has one turn at least, so that everybody stands in line
-/// before the window opens. The window holds whole turns, so that grants which come in bursts are counted fairly. Either
-/// waits for its turn no longer than ``patience``. Times are counted from the start of the contenders.
+/// A turn consists of as many runs as there are contenders. The warm-up lasts at least one turn, so that every
+/// contender is queued before the window opens. The window holds whole turns, so that grants that come in bursts are
+/// counted fairly. Neither the warm-up nor the window waits longer than ``patience`` for a turn to complete. Times are
+/// counted from the start of the contenders.
 package struct RateWindow: Sendable {
     package struct Outcome: Equatable, Sendable {
         /// Runs within the window, for each contender.
@@ -35,7 +36,7 @@ package struct RateWindow: Sendable {
         if case .closed(let outcome) = state { outcome } else { nil }
     }
 
-    /// A contender has run its body. `meter` is read when the window opens and when it closes.
+    /// Records that a contender has run its body. `meter` is read when the window opens and when it closes.
     package mutating func completed(by contender: Int, now: Duration, meter: () -> Int) {
         switch state {
         case .warming(let runs):

@@ -1,6 +1,6 @@
 import Recipes
 
-/// Bytes that clients read for each grant or item, beside few others and beside many.
+/// Measures the bytes that clients read for each grant or item, with few and with many other contenders or items.
 extension RecipeMeasurement {
     static let bytes: [RecipeMeasurement] = [
         [1_000, 10_000].map(bytesOfTasks), [100, 100_000].map(bytesOfQueue), [100, 5_000].map(bytesOfDelayQueue),
@@ -62,7 +62,7 @@ extension RecipeMeasurement {
                 try await queues[0].put(contentsOf: Array(repeating: item, count: length))
                 return try await bytesForEachItem(environment, length: length) {
                     async let put: Void = queues[0].put(item)
-                    // Time for the put to find the queue full.
+                    // Give the put time to find the queue full.
                     try await Task.sleep(for: .milliseconds(5))
                     _ = try await queues[1].take()
                     try await put
@@ -71,8 +71,9 @@ extension RecipeMeasurement {
         }
     }
 
-    /// Passes as many items as the queue is long, 2,000 at least, so that one listing is shared among all that it names.
-    /// Stops early after a hundred times the measured time; a listing then weighs more.
+    /// Passes as many items as the queue is long, and at least 2,000, so that the cost of a listing is spread over all
+    /// items that it names. It stops early after a hundred times the measured time, in which case a listing weighs
+    /// more.
     private static func bytesForEachItem(
         _ environment: RecipeEnvironment, length: Int, _ pass: () async throws -> Void
     ) async throws -> RecipeFigure {

@@ -2,7 +2,8 @@ import Foundation
 
 /// What the kernel has received for this process.
 enum ReceivedBytes {
-    /// Bytes of payload, of all TCP connections that are open now. Always 0 on other systems than Linux.
+    /// Returns the payload bytes that all currently open TCP connections have received. The result is always 0 on
+    /// systems other than Linux.
     static func total() -> Int {
         #if os(Linux)
         // Without the folder the total is 0, which `figure` refuses.
@@ -19,7 +20,7 @@ enum ReceivedBytes {
         #endif
     }
 
-    /// So many bytes, shared among so many grants or items.
+    /// Returns the figure for `bytes` divided among `count` grants or items.
     static func figure(_ bytes: Int, among count: Int) throws(LoadError) -> RecipeFigure {
         guard bytes > 0 else { throw LoadError("this system does not tell how many bytes a connection has received") }
         return RecipeFigure(value: Double(bytes) / Double(count), unit: .bytes)

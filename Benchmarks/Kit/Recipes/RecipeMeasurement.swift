@@ -2,7 +2,7 @@ import ConclaveSystem
 import Recipes
 import Synchronization
 
-/// What a measurement found, in the words that the rivals' tools use too.
+/// The result of a measurement, in the same terms that the tools for the rival libraries use.
 package struct RecipeFigure: Encodable, Sendable {
     package enum Unit: String, Encodable, Sendable {
         /// More is better.
@@ -17,7 +17,7 @@ package struct RecipeFigure: Encodable, Sendable {
 
     package let value: Double
     package let unit: Unit
-    /// Other numbers under their names in results.
+    /// Secondary figures, by the names that they have in the results.
     package var details: [String: Double] = [:]
     /// For an open-loop load, the share of successes in each slice of time; see ``ArrivalTally``.
     package var timeline: [Double] = []
@@ -30,18 +30,18 @@ package struct RecipeMeasurement: Sendable {
     package var unit = RecipeFigure.Unit.perSecond
     package let run: @Sendable (RecipeEnvironment) async throws -> RecipeFigure
 
-    /// Those that `conclave-bench` runs.
+    /// The measurements that `conclave-bench` runs.
     package static let suite: [RecipeMeasurement] = [
         locks, readWriteLocks, elections, barriers, queues, naming, counters, groups, schedules, agreements,
     ].flatMap(\.self)
 
-    /// Also those that take long, leave many nodes behind or need a relay.
+    /// All measurements, including those that take long, leave many nodes behind or need a relay.
     package static let all: [RecipeMeasurement] = [
         suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], roundTrips, bytes,
         ArrivingRecipe.allCases.map(\.capacity), ArrivingRecipe.allCases.map(\.arrivals),
     ].flatMap(\.self)
 
-    /// What is put into queues.
+    /// The item that the measurements put into queues.
     static let item = [UInt8](repeating: 0, count: 100)
 
     package static func named(_ name: String) -> RecipeMeasurement? { all.first { $0.name == name } }
@@ -51,7 +51,7 @@ package struct RecipeMeasurement: Sendable {
 package struct RecipeEnvironment: Sendable {
     package let servers: String
     let seconds: Double
-    /// The folder of this run, so that runs do not meet.
+    /// The parent node of this run, which keeps runs apart.
     package let folder: String
     /// The servers' processes, if they run on this machine and their processor time is to be included.
     package var processes: ServerProcess?
@@ -66,7 +66,7 @@ package struct RecipeEnvironment: Sendable {
         self.folder = folder
     }
 
-    /// So many sessions, for the length of the body.
+    /// Runs the body with `count` sessions, and closes them afterwards.
     func withClients<R: Sendable>(
         _ count: Int, _ body: @Sendable ([ZooKeeperClient]) async throws -> R
     ) async throws -> R {
@@ -88,7 +88,8 @@ package struct RecipeEnvironment: Sendable {
         return result
     }
 
-    /// How often a second the bodies ran through, all together. Of several bodies it is also told how evenly they did.
+    /// Measures how many runs per second the bodies complete together. For several bodies, the figure also says how
+    /// fairly the runs were shared.
     func rate(
         _ bodies: [@Sendable () async throws -> Void], closing clients: [ZooKeeperClient] = []
     ) async throws -> RecipeFigure {
@@ -99,9 +100,10 @@ package struct RecipeEnvironment: Sendable {
         return figure
     }
 
-    /// Runs each body again and again in a task of its own until a ``RateWindow`` has closed, and cancels those that wait.
+    /// Runs each body repeatedly in a task of its own until a ``RateWindow`` has closed, and then cancels the tasks.
     ///
-    /// - Parameter clients: are closed then, so that their waiters do not leave the line one by one.
+    /// - Parameter clients: the clients to close at that point, so that their waiters do not leave the queue one by
+    ///   one.
     func repeating(
         _ bodies: [@Sendable () async throws -> Void], closing clients: [ZooKeeperClient],
         meter: @escaping @Sendable () -> Int
@@ -135,7 +137,8 @@ package struct RecipeEnvironment: Sendable {
                     }
                 }
             }
-            // The first to end has the outcome or an error. The errors of the others come from being stopped.
+            // The first task to end has the outcome or an error. The errors of the other tasks only come from being
+            // stopped.
             let first = await group.nextResult()
             group.cancelAll()
             await withTaskGroup(of: Void.self) { closing in
@@ -149,7 +152,7 @@ package struct RecipeEnvironment: Sendable {
         return outcome
     }
 
-    /// Jain's index: 1 if all have got the same, one over their number if one has got everything.
+    /// Returns Jain's fairness index. It is 1 if all counts are equal, and 1/n if one of n contenders got everything.
     static func fairness(_ counts: [Int]) -> Double {
         let sum = counts.reduce(0.0) { $0 + Double($1) }
         let squares = counts.reduce(0.0) { $0 + Double($1) * Double($1) }

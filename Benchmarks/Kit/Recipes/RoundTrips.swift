@@ -1,6 +1,7 @@
 import Recipes
 
-/// Round trips of single calls: their time, divided by that of one read. That needs a long way to the servers.
+/// Counts the round trips of single calls, by dividing their time by that of one read. This needs a high latency to the
+/// servers.
 extension RecipeMeasurement {
     static let roundTrips: [RecipeMeasurement] = [
         trips("acquire", "a free lock") { scene in
@@ -83,10 +84,11 @@ extension RecipeMeasurement {
         },
     ]
 
-    /// The part of a put's round trip that lies before the server has it.
+    /// The share of a put's round trip that passes before the server has the request.
     private static let wayToServer = 0.5
 
-    /// The median of three rounds, after one that does not count. `prepare` returns what measures a round.
+    /// Measures the median of three rounds, after one warm-up round. `prepare` returns the function that measures a
+    /// round.
     private static func trips(
         _ name: String, _ text: String, prepare: @escaping @Sendable (TripScene) -> (Int) async throws -> Double
     ) -> RecipeMeasurement {
@@ -121,10 +123,10 @@ private struct TripScene: Sendable {
         (DistributedQueue(first, at: path + "/queue"), DistributedQueue(second, at: path + "/queue"))
     }
 
-    /// Leaves a call that has just begun the time to make all its requests and wait.
+    /// Gives a call that has just begun enough time to make all its requests and start waiting.
     func settle() async throws { try await Task.sleep(for: roundTrip * 24) }
 
-    /// Round trips of a call. What follows it does not count.
+    /// Returns the round trips of a call. The time of `end` is not counted.
     func trips<R>(of call: () async throws -> R, then end: (R) async throws -> Void = { _ in }) async throws -> Double {
         let begin = ContinuousClock.now
         let result = try await call()

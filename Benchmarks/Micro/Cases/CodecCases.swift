@@ -31,7 +31,7 @@ enum Sample {
             path: "/bench/parent/child-", data: value, acl: .open, mode: .ephemeralSequential, wantsStat: false))
 }
 
-/// What the wire costs: requests, replies, frames, transactions.
+/// The cost of encoding and decoding requests, replies, frames and transactions.
 let codecCases: [MicroCase] = [
     MicroCase("codec-decode-get", "a getData request decoded", operations: 1_000) {
         let payload = Array(Sample.frame(.getData(path: "/bench/value", watch: false))[4...])

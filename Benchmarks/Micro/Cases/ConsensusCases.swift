@@ -2,7 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 
-/// A leader of three with its two followers, whose answers are made here.
+/// The leader of three servers, with scripted answers from its two followers.
 private struct SampleLeader {
     var machine: LeaderMachine
     let now = Instant(milliseconds: 1_000_000)
@@ -56,7 +56,7 @@ private struct SampleLeader {
         }
     }
 
-    /// So many proposals in one turn, each made durable here and acknowledged by both followers.
+    /// Proposes `count` transactions in one turn, and has the leader's disk and both followers acknowledge them.
     mutating func commit(_ count: Int) throws {
         var proposals: [Proposal] = []
         var next = machine.nextZxid
@@ -79,7 +79,7 @@ private struct SampleLeader {
     }
 }
 
-/// What a replicated write costs the leader's machine, everything between proposal and commit.
+/// The cost of a replicated write in the leader's machine, from proposal to commit.
 let consensusCases: [MicroCase] = [
     MicroCase("consensus-commit-1", "a write proposed, acknowledged and committed alone", operations: 256) {
         var leader = try SampleLeader()

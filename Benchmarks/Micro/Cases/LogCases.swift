@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Counts what a recovery brings.
+/// A recovery target that only counts the replayed transactions.
 private struct CountingTarget: RecoveryTarget {
     var replayed = 0
 
@@ -37,7 +37,7 @@ struct SampleStore {
     }
 }
 
-/// What the transaction log costs beside its disk.
+/// The cost of the transaction log, without that of the disk.
 let logCases: [MicroCase] = [
     MicroCase("log-batch", "a setData appended to the open batch, with its checksum", operations: 1_024) {
         var batch = LogBatch()

@@ -34,7 +34,7 @@ private func quietSetting() throws -> LiveConfiguration<Settings> {
     return setting
 }
 
-/// What the decisions of recipes cost, beside the requests that they make.
+/// The cost of the recipes' own decisions, without that of the requests that they make.
 let recipeCases: [MicroCase] = [
     MicroCase("recipe-lock-32", "a place in a queue of 32 judged once", operations: 64) {
         let names = (0..<32).map { contender($0, $0 == 20 ? own : AttemptID(high: 9, low: UInt64($0))) }

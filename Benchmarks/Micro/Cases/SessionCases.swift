@@ -2,7 +2,7 @@ import ConclaveCore
 import ConclaveSession
 import ConclaveWire
 
-/// A client's session with a server whose answers are made here.
+/// A client's session machine, with scripted answers from its server.
 private struct SampleSession {
     var machine: SessionMachine
     let now = Instant(milliseconds: 1_000)
@@ -13,7 +13,8 @@ private struct SampleSession {
     init() throws {
         machine = SessionMachine(SessionOptions(), servers: try ConnectString("a:1"), seed: 1)
         machine.start(now: now)
-        // Every wish is granted at once: resolved to one address, connected, accepted.
+        // Every action succeeds at once: the host resolves to one address, the connection opens, and the session is
+        // accepted.
         for _ in 0..<8 {
             for action in taken() {
                 switch action {
@@ -40,7 +41,7 @@ private struct SampleSession {
         return taken
     }
 
-    /// Submits so many requests, and hands their replies in together.
+    /// Submits `count` requests, and delivers their replies together.
     mutating func perform(_ request: ClientRequest, _ count: Int) throws {
         var replies = ByteWriter(capacity: count * 256)
         for _ in 0..<count {
@@ -59,7 +60,7 @@ private struct SampleSession {
     }
 }
 
-/// What a request costs the client's session, both ways.
+/// The cost of sending a request and receiving its reply in the client's session machine.
 let sessionCases: [MicroCase] = [
     MicroCase("session-get-1", "getData submitted and its reply matched, alone", operations: 256) {
         var session = try SampleSession()

@@ -1,6 +1,6 @@
 import Foundation
 
-/// One line of results: which server, which workload, which round, and the numbers.
+/// One line of results, with the server, the workload and the figures of one round.
 struct ResultLine: Codable {
     var server: String
     var workload: String

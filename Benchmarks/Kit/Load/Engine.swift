@@ -118,10 +118,10 @@ package struct Engine: Sendable {
 struct LoadRun: ~Copyable {
     let lanes: [Lane]
     var poller: SystemPoller
-    /// Requests sent before this do not count.
+    /// Requests that were sent before this time do not count.
     private(set) var countsFrom = Int64.max
     private(set) var histogram = Histogram()
-    /// By how much requests left later than they were due, at a fixed rate.
+    /// At a fixed rate, how late the requests were sent.
     private var lateness = Histogram()
     var failures = Failures()
     private let server: ServerProcess?

@@ -139,7 +139,7 @@ struct CreateWorkload: Workload {
 
     mutating func prepare(_ lane: Lane) throws {
         try LoadTree.ensure(LoadTree.root, lane)
-        // A folder of its own for every run, so that no name is taken.
+        // Use a new folder for every run, so that no name is already taken.
         let (error, body) = try lane.call(Frames.create("\(LoadTree.root)/create-", [], .persistentSequential))
         guard error == 0 else { throw LoadError("create: error \(error)") }
         var reader = ByteReader(body)

@@ -36,7 +36,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     /// Ids from sequential nodes.
     case ids
     case idBlocks
-    /// The node in which a semaphore keeps its limit.
+    /// A semaphore whose limit is stored in a node.
     case semaphoreLimit
     /// A read/write lock whose holders upgrade and downgrade.
     case changingLock
@@ -135,7 +135,7 @@ extension Scenario {
                 + (family == .commands ? [CommandNodes(at: path).effects] : family == .schedule ? [runOutput] : [])
         }
 
-        /// The most items of a queue, if it has a limit.
+        /// The capacity of a queue, or `nil` if it is unbounded.
         var capacity: Int? { family == .boundedQueue ? limit + 1 : nil }
 
         var isQueueOfItems: Bool { family == .queue || family == .boundedQueue || isRanked }

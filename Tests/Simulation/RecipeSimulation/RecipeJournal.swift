@@ -23,7 +23,7 @@ package struct RecipeJournal: Sendable {
         let holding: Holding
         let process: Int
         let session: SessionID
-        /// The state in which the client saw that it holds.
+        /// The state in which the client saw its grant.
         let seenAt: Zxid
         let grantedAt: Int64
         let moment: UInt64

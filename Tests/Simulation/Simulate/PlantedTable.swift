@@ -59,7 +59,7 @@ struct PlantedTable {
         var arguments = arguments
         arguments.planted = bug
         if PlantedBug(rawValue: bug) == .handsOnGaps {
-            // Several servers must have been away, one after another, while others went on.
+            // This bug needs several servers to have been away, one after another, while the others went on.
             arguments.profiles = [.absences]
             arguments.servers = 5
         }

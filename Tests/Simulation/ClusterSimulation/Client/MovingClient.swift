@@ -10,7 +10,7 @@ import ConclaveWire
 package struct MovingClient: SimulatedClient {
     package typealias Model = TreeModel<Int64>
 
-    /// Requests from this number on are not judged by the model of the tree.
+    /// The model of the tree does not check requests with this xid or a higher one.
     private static let firstXid = Resizer.xid + 2
     private static let rule = "an answer tells the outcome of its own request"
     private static let taken = NodePath("/zookeeper")

@@ -65,7 +65,7 @@ extension WorkloadClient {
         }
     }
 
-    /// - Returns: whether the event was for a lasting watch.
+    /// - Returns: whether the event was for a persistent or recursive watch.
     mutating func heard(_ watcher: WatcherID, _ event: WatchEvent, _ world: inout World) -> Bool {
         guard let watch = lasting[watcher] else { return false }
         guard watch.early == 0 else {

@@ -5,7 +5,7 @@ import ConclaveWire
 
 /// The extra workload and checks of a client in runs with ``Physics``.
 extension WorkloadClient {
-    /// A value with this bit is as long as the largest write.
+    /// A value that has this bit set is padded to the size of the largest write.
     static let largeValue: Int64 = 1 << 60
     static let padding = [UInt8](repeating: 0x2E, count: (1 << 20) / Physics.scale)
 

@@ -301,7 +301,7 @@ package struct WorkloadClient: SimulatedClient {
         if let link { world.send(output, on: link) }
     }
 
-    /// Learns the numbers that the machine gave to requests.
+    /// Decodes the outgoing requests, to learn the xids that the session machine gave them.
     private mutating func noteSent(_ world: inout World) {
         var offset = 0
         while offset + 12 <= output.count {

@@ -184,9 +184,9 @@ final class RunningEnsemble {
         }
     }
 
-    /// Applies the manual's assumption about the clock, but only if servers that can elect a leader have no file whose
-    /// epoch comes within the margin of the newest token. Otherwise the clock stays behind, and the margin must
-    /// suffice.
+    /// Advances the wall clock past the newest token's epoch, as the manual assumes it has. This happens only if some
+    /// servers that can elect a leader have no file whose epoch comes within the margin of that token. Otherwise the
+    /// clock stays behind, and the margin must suffice.
     private func advanceClockIfNoFileKnowsTheTokens(starting group: [Int]) {
         let running = servers.indices.filter { group.contains($0) || servers[$0].isRunning }.map { state.members[$0] }
         let listed = running.filter { $0.list == .all }
@@ -290,7 +290,8 @@ final class RunningEnsemble {
             }
             used.insert(excuse)
         }
-        // A single server's tree says nothing about what the ensemble must still have.
+        // Only an ensemble's loss is forgiven, because a single server's tree says nothing about what the ensemble must
+        // still have.
         if side.members.count > 1 { state.ledger.forgiven.formUnion(missing) }
         for number in state.ledger.rivals(of: token) {
             guard let excuse = excuseForIgnoring(number, by: side) else {
@@ -356,7 +357,8 @@ final class RunningEnsemble {
 
     private func excuseForLoss(of number: Int, by side: Side) -> Excuse? {
         if let excuse = excuseForIgnoring(number, by: side) { return excuse }
-        // Empty members may follow such a server later, as they do when a single server grows into an ensemble.
+        // Empty members may later follow a server that began alone, as they do when a single server grows into an
+        // ensemble.
         let founder = side.members.map { state.members[$0] }.first {
             $0.past == .beganAlone && ($0.list != .all || $0.files.id == side.history)
         }

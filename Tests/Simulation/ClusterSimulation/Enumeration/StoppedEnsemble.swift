@@ -20,8 +20,8 @@ struct StoppedEnsemble: Sendable {
     private(set) var planted: OperatorBug?
     private var oldCopies: [SimulatedDisk] = []
     private var backup = SimulatedDisk()
-    /// The record of the restore that is under way. Restores without a start between them hand out the directories of
-    /// one `restore --servers 3`.
+    /// The record of the restore that is under way. Consecutive restores without a start between them count as the
+    /// directories of one `restore --servers 3`.
     private var openRestore: RestoreRecord?
     private var restores = 0
 

@@ -15,7 +15,7 @@ package struct ForeignClient: SimulatedClient {
 
     /// The user that servers know in runs with foreign parties.
     static let login = Login(user: "bob", password: "secret")
-    /// Requests from this number on are not judged by the model of the tree.
+    /// The model of the tree does not check requests with this xid or a higher one.
     private static let firstXid = Resizer.xid + 2
 
     /// The reply that the client waits for.

@@ -68,7 +68,7 @@ final class OperatedServer {
     func shows(_ paths: [NodePath]) -> [Bool] { replica?.shows(paths) ?? paths.map { _ in false } }
 
     func decide(_ decision: Decision) {
-        // Release a745ac62 wrote empty files, and knew no `recover`.
+        // Release a745ac62 recorded decisions as empty files, and had no `recover`.
         guard decision == .recover else { return disk.put([], at: "/data/" + decision.fileName) }
         var decisions = PendingDecisions(dataDirectory: "/data", disk: disk)
         do { try decisions.record(decision) } catch {

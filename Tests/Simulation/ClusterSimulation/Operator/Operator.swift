@@ -186,7 +186,8 @@ struct Operator {
         start(server)
     }
 
-    /// One member continues alone and takes writes. Then all get the old list again, the others with their old disks.
+    /// One member continues alone and takes writes. Then all members get the old list again, and the others return with
+    /// their old disks.
     private mutating func shrinkAndReturn() {
         // The survivor may lack the newest writes.
         mayLose = true

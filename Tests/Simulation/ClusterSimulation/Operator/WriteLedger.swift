@@ -30,7 +30,7 @@ final class WriteLedger {
     private unowned let ensemble: OperatedEnsemble
     private var writes: [Write] = []
     private var clients: [Client] = []
-    /// Since when two servers of one list have served different trees.
+    /// The time since which two servers with the same list have served diverging trees.
     private var splitSince: Int64?
 
     init(_ ensemble: OperatedEnsemble) {

@@ -3,7 +3,8 @@ import ConclaveSimulator
 import ConclaveTree
 import ConclaveWire
 
-/// In the model SNAP carries a prefix of the history. A real one must carry the state that this prefix leads to.
+/// Checks the contents of snapshots. In the model, SNAP carries a prefix of the history, so a real snapshot must carry
+/// the state that this prefix produces.
 enum SnapshotCheck {
     /// Cost: the prefix is replayed from its beginning.
     static func compare(_ bytes: [UInt8], with prefix: ArraySlice<History.Entry>) throws(Rejection) {
@@ -37,7 +38,7 @@ enum SnapshotCheck {
                 case .acl(let entry): loader.acl(key: entry.key, entry.acl)
                 case .node(let node):
                     let data: Span<UInt8>? = if let range = node.data { span.extracting(range) } else { nil }
-                    // A node without a parent is among the loader's problems.
+                    // The result can be ignored, because the loader records a node without a parent among its problems.
                     _ = loader.node(path: span.extracting(node.path), data: data, aclKey: node.aclKey, stat: node.stat)
                 }
             }

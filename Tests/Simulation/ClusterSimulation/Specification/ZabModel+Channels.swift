@@ -54,7 +54,7 @@ extension ZabModel {
 
     /// A connection between a leader and a follower, with the leader's state for it.
     struct Channel: Hashable, Sendable {
-        /// Named after the last packet of the handshake that the leader has sent or received.
+        /// Each stage is named after the last packet of the handshake that the leader has sent or received.
         enum Stage: Hashable, Comparable, Sendable {
             case connected, followerInfo, leaderInfo, ackEpoch, syncMessage, newLeader, ackLD, upToDate
         }

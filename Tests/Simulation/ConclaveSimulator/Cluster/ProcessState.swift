@@ -25,7 +25,7 @@ struct ProcessState: Sendable {
     var clock = SimulatedClock()
     /// The time of the process's earliest timer event in the queue.
     var timerAt: Int64 = .max
-    /// The storage thread is busy until then.
+    /// The time until which the storage thread is busy.
     var storageUntil: Int64 = 0
     /// The number of storage operations that have not completed yet.
     var storageOrders = 0

@@ -40,7 +40,7 @@ package struct SweepReport: Sendable {
     package private(set) var answeredWrites = 0
     package private(set) var unknown = 0
     package private(set) var watches = 0
-    /// Runs in which no client's write was answered at all: such a run tests nothing.
+    /// The number of runs in which no client's write was answered. Such a run tests nothing.
     package private(set) var idleRuns = 0
     package private(set) var faults = FaultCounts()
     package private(set) var tallies: [String: Int] = [:]

@@ -1,14 +1,17 @@
 import ConclaveCore
 
-/// A whole cluster in one value: servers, clients, network, disks, clocks and what goes wrong with them, from one seed.
+/// A whole cluster in one value: its servers, clients, network, disks, clocks and faults, all derived from one seed.
 ///
-/// ```
-/// safety ─ faults as planned; every observation is judged ─► healing ─ everything mended and started; there must be a
-/// leader, followed by all, and an answer for every client ─► settling ─ clients finish; all states must become equal
-/// ─► checks over everything that clients saw ─► done
-/// ```
+/// A run goes through these phases:
 ///
-/// One thread, no clock and no random source but its own. A copy is an independent cluster that can go on differently.
+/// 1. *Safety*: faults occur as planned, and every observation is checked.
+/// 2. *Healing*: all faults end and all processes are started. There must soon be a leader that all servers follow, and
+///    an answer for every client.
+/// 3. *Settling*: the clients finish, and the states of all servers must become equal.
+/// 4. *Done*: the combined history of everything that the clients saw is checked.
+///
+/// A simulation runs on one thread, and uses only its own clocks and random numbers. A copy is an independent cluster
+/// that can continue differently.
 package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     enum Phase: Equatable, Sendable { case safety, healing, settling, done }
 

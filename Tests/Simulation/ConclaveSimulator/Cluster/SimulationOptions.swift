@@ -4,7 +4,7 @@ import ConclaveCore
 package struct SimulationOptions: Sendable, Equatable {
     package var seed: UInt64
     package var servers = 3
-    /// How many of the servers, the last ones, do not vote.
+    /// The number of servers that do not vote. They are the last servers by index.
     package var observers = 0
     package var clients = 4
     /// The first server begins as the only voter; the ensemble grows to three, to five, and shrinks to three.

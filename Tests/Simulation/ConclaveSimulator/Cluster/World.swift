@@ -6,7 +6,7 @@ import ConclaveCore
 /// handles an event that the simulator has delivered to it.
 package struct World: Sendable {
     package let options: SimulationOptions
-    /// True time in nanoseconds, from the start of the run.
+    /// The true time, in nanoseconds from the start of the run. The clocks of the processes deviate from it.
     package internal(set) var time: Int64 = 0
     package internal(set) var judge: Judge
     /// The judge's view of the cluster.

@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// One end of a simulated connection, as the process that holds it knows it; never used again for another.
+/// The handle by which a process refers to its end of a simulated connection. A handle is never reused.
 ///
 /// ```
 /// 63            24 23       1   0
@@ -27,7 +27,7 @@ package enum Port: UInt8, Sendable, CaseIterable {
     case client, election, quorum, observers
 }
 
-/// A connection. It has two ends, one of which dialled.
+/// A connection, called a line in the simulator. It has two ends, one of which dialled.
 struct Line: Sendable {
     var generation: UInt32 = 0
     var port = Port.client

@@ -39,7 +39,7 @@ package struct ClusterView: Sendable {
     package private(set) var resizings = 0
     private(set) var healings = (byLeader: 0, byEntries: 0)
 
-    /// What an observation changed, for the invariants.
+    /// The effect of one observation on the view, which the invariants check.
     struct Step {
         let observation: Observation
         let server: Int

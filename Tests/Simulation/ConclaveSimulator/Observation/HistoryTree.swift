@@ -1,9 +1,9 @@
 import ConclaveCore
 
-/// Every transaction that any server ever took into its history, each behind the one it followed there.
+/// Every transaction that any server ever logged, each stored as a child of the transaction that it followed there.
 ///
-/// As long as all is well a zxid is proposed once, by one leader, behind one history: then all histories together are a
-/// tree, a server's history is a place in it, and comparing two histories is comparing two places.
+/// In a correct run, each zxid is proposed once, by one leader, after one particular history. All histories together
+/// then form a tree. A server's history is a place in that tree, so comparing two histories means comparing two places.
 ///
 /// ```
 /// root ─ 1.1 ─ 1.2 ─ 1.3           a tail that was never committed

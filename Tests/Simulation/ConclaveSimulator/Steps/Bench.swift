@@ -4,7 +4,7 @@ import ConclaveCore
 ///
 /// The harness is deterministic: equal benches and equal inputs give equal outputs.
 package struct Bench<Server: SimulatedServer> {
-    /// Connections are *lines*, numbered from 0 at each start.
+    /// The inputs of the server. Its connections are called lines, and are numbered from 0 at each start.
     package enum Input: Hashable, Sendable {
         case start
         /// The server loses power, and with it everything that was not synced.

@@ -5,7 +5,7 @@ package struct EventQueue: Sendable {
     /// An event without its time: 12 bytes, no references.
     package struct Event: Sendable, Equatable {
         package enum Kind: UInt8, Sendable {
-            /// Bytes, or the end of a connection, come to a link's end.
+            /// Bytes, or the close of a connection, arrive at one end of a link.
             case delivery
             /// A connection request arrives at the dialled machine.
             case connectArrives

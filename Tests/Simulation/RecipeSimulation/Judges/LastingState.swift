@@ -27,7 +27,8 @@ struct LastingState: RecipeJudge {
         return nil
     }
 
-    /// A container that has had no child looks like a closed gate of any library, which the manual names as a limit.
+    /// Whether the container had had no child by `zxid`. Such a container looks like a closed gate of any library,
+    /// which the manual names as a limit.
     private static func wasChildless(_ life: RecipeHistory.Life, at zxid: Zxid, _ run: RecipeCase) -> Bool {
         !run.history.lives.contains {
             $0.created > life.created && $0.created <= zxid && $0.path.utf8.starts(with: (life.path + "/").utf8)

@@ -21,7 +21,7 @@ struct Meddler: Sendable {
     private var isGreeted = false
     private var asked = RingBuffer<Asked>()
 
-    // The following fields hold what the meddler remembers of the session.
+    // The following fields hold what the meddler remembers of the session. Its dictionaries are only used for lookups.
     private var session = SessionID.none
     /// The nodes that this session has made.
     private var made: Set<String> = []
@@ -208,7 +208,7 @@ struct Meddler: Sendable {
             return
         }
         switch (asked.meant, body) {
-        // The client takes this code for an answer from the leader.
+        // The client treats `nodeExists` as an answer from the leader.
         case (.create, _) where bug == .countsRefusals && error == .invalidACL: error = .nodeExists
         case (.delete, _) where bug == .ignoresLostHold && error == .noNode: error = .ok
         case (.multi, .multi(let results)) where bug == .repeatsLastNumber: body = .multi(results.map(Self.lowered))

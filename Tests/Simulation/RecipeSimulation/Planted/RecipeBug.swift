@@ -51,8 +51,9 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     /// A client that follows a value reads it without a watch.
     case readsWithoutWatch
 
-    // Schedules and agreements.
-    /// A scheduler writes without its guard and without a version, so that one that has lost its duty still claims.
+    // Bugs in schedules and agreements.
+    /// A scheduler writes without its guard and without a version, so that it still claims runs after it has lost its
+    /// duty.
     case claimsBlindly
     /// A scheduler that takes over starts from a later time than the last due time that was handled.
     case forgetsMissedTimes
@@ -60,10 +61,10 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     case abortsBlindly
     /// A vote is accepted in any phase.
     case votesLate
-    /// Participants leave the timeout to the coordinator.
+    /// Participants do not enforce the timeout themselves, but wait for the coordinator.
     case waitsForCoordinator
 
-    // Once.
+    // Bugs in `Once`.
     /// A runner that gets its turn does not check again whether the work is done.
     case looksOnce
     /// A waiter that is woken assumes that the work is done.

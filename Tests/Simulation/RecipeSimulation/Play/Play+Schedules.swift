@@ -21,7 +21,7 @@ struct ScheduleSetting {
     }
 }
 
-/// A run as its job saw it.
+/// One run of a schedule, as its job saw it.
 struct JobRun: Sendable {
     let path: String
     let due: Int64

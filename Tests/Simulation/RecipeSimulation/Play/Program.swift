@@ -93,7 +93,7 @@ final class Program: @unchecked Sendable {
             main?.cancel()
             forEachRuntime { $0.abandon() }
         }
-        // Their instruments and runtimes refer to this program.
+        // Release the clients to break a reference cycle, because their instruments and runtimes refer to this program.
         (client, ensemble) = (nil, nil)
     }
 
@@ -110,7 +110,8 @@ final class Program: @unchecked Sendable {
         pauses = []
     }
 
-    /// A client that is closing its session has stopped following, so it has to look again with its next one.
+    /// Whether the client has finished. One that is closing its session has stopped following, so it must make its
+    /// final sync again in its next session.
     var isFinished: Bool { isFinishing && !isReleased && journal.lastLook != nil && isAtRest }
 
     /// Whether only followers are still running, and no request or timer is pending.
@@ -241,7 +242,7 @@ final class Program: @unchecked Sendable {
         pauses.append(end)
         let until = process.now.advanced(byMilliseconds: milliseconds)
         await withTaskGroup(of: Void.self) { group in
-            // Both throw only when they are cancelled.
+            // Both waits throw only when they are cancelled.
             group.addTask { try? await end.wait() }
             group.addTask { [process] in try? await process.sleep(until: until) }
             await group.next()

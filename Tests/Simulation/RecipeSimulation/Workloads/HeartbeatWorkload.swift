@@ -7,7 +7,7 @@ import Recipes
 struct Suspicion: Sendable {
     let path: String
     let health: MemberHealth
-    /// ``ConnectedTime/total`` of the monitor's process.
+    /// The ``ConnectedTime/total`` of the monitor's process at that moment.
     let connected: Int64
     let seenAt: Zxid
 }

@@ -14,7 +14,7 @@ struct EndedScope: Sendable {
     let wasHeld: Bool
     /// The last zxid that the ensemble had committed at the end of the body, which no process knows.
     let committed: Zxid
-    /// The connection that the client had then.
+    /// The connection that the client had at the end of the body.
     let connection: Int?
     let time: Instant
     var outcome = Outcome.other

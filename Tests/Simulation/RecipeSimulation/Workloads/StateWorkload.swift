@@ -43,7 +43,7 @@ struct StateWorkload: Sendable {
         init(_ ids: SequentialIDs, name: UInt64) { (self.ids, self.name) = (ids, name) }
     }
 
-    /// Runs a call, and notes that its state was acknowledged if it succeeds.
+    /// Runs a call and, if it succeeds, records that its state was acknowledged.
     func acknowledging<Value>(
         writing value: (Value) -> [UInt8]? = { _ in nil }, _ call: () async -> Value?
     ) async -> Value? {

@@ -46,6 +46,12 @@ struct ToolFixture: Sendable {
         try await until(sourceLocation: sourceLocation) { await isRight(run(words)) }
     }
 
+    /// Waits until a running command has written at least `count` lines, and returns all its lines.
+    func lines(_ count: Int) async throws -> [String] {
+        try await until { output.text.split(separator: "\n").count >= count }
+        return output.text.split(separator: "\n").map(String.init)
+    }
+
     struct Result: Equatable {
         let status: Int32
         let output: String

@@ -6,8 +6,31 @@ import TestFixtures
 import TestLanes
 import Testing
 
-@Suite("Operating schedules, agreements and configurations with the tool", .live, .runs(.conclave))
-struct ScheduleAgreeAndConfigOperationTests {
+@Suite("conclave schedule", .live, .runs(.conclave))
+struct ScheduleToolTests {
+    @Test("`schedule` continues after a failed run and ends on SIGTERM, and `inspect` lists both runs")
+    func schedule() async throws {
+        try await withServer { server in
+            let (tool, mark) = (ToolFixture(server: server.connectString), StartMark())
+            defer { mark.remove() }
+            let script =
+                #"[ -e "$0" ] || { echo $CONCLAVE_FENCING_TOKEN > "$0"; exit 3; }; echo >> "$0"; exec tail -f /dev/null"#
+            let running = Task {
+                await tool.run("schedule", "@every 10ms", "/job", "-q", "--", "sh", "-c", script, mark.path)
+            }
+            try await mark.lines(2)
+            tool.interrupts.deliver(15)
+            #expect(await running.value == .init(status: 143, output: "", errors: "conclave: sh ended with status 3\n"))
+            let other = ToolFixture(server: server.connectString)
+            let lines = await other.run("inspect", "/job").output.split(separator: "\n")
+            try #require(lines.count == 6)
+            #expect(lines[0] == "/job: @every 10ms" && lines[2] == "on duty: nobody")
+            #expect(lines[4].contains("failed") && lines[5].contains("interrupted"))
+            let token = try String(contentsOfFile: mark.path, encoding: .utf8).dropLast(2)
+            #expect(await other.run("inspect", "/job", "--json").output.contains(#"status 3","token":"\#(token)""#))
+        }
+    }
+
     @Test("`schedule next` needs no server, and prints due times in the time zone of the cron expression")
     func next() async {
         let times = "CRON_TZ=CET-1CEST,M3.5.0,M10.5.0/3 30 2 * * *"
@@ -46,21 +69,6 @@ struct ScheduleAgreeAndConfigOperationTests {
         }
     }
 
-    @Test("`agree forget` refuses an unknown change id or participant, and then removes nothing")
-    func forget() async throws {
-        try await withServer { server in
-            let tool = ToolFixture(server: server.connectString)
-            _ = await tool.run("agree", "propose", "/a", "1", "x", "--to", "p", "-t", "1ms")
-            for words in [["2"], ["2", "--participant", "p"], ["1", "--participant", "q"]] {
-                let result = await tool.run(["agree", "forget", "/a"] + words)
-                #expect(result.status == 1 && result.errors.contains("there is no"))
-            }
-            #expect(await tool.run("agree", "status", "/a").output.contains("not yet carried out by p"))
-            #expect(await tool.run("agree", "forget", "/a", "1", "--participant", "p").status == 0)
-            #expect(await tool.run("agree", "status", "/a").output.isEmpty)
-        }
-    }
-
     @Test(
         "With --drain, SIGTERM lets a scheduled run or a commit step finish before the tool exits",
         arguments: [true, false])
@@ -87,42 +95,6 @@ struct ScheduleAgreeAndConfigOperationTests {
                 isSchedule
                     ? status.split(separator: "succeeded").count == 2 && !status.contains("interrupted")
                     : status.isEmpty)
-        }
-    }
-
-    @Test("`config watch --output` rewrites a symlink's target, keeps its mode, and continues after its command fails")
-    func watch() async throws {
-        try await withServer { server in
-            let (tool, host) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))
-            let (file, link, log) = (StartMark(), StartMark(), StartMark())
-            defer { for mark in [file, link, log] { mark.remove() } }
-            _ = FileManager.default.createFile(atPath: file.path, contents: nil, attributes: [.posixPermissions: 0o640])
-            try FileManager.default.createSymbolicLink(atPath: link.path, withDestinationPath: file.path)
-            _ = await tool.run("config", "set", "/c", "bad")
-            let script = #"echo "$CONCLAVE_VERSION $(cat) $(cat "$0")" >> "$1"; [ "$CONCLAVE_VALUE" != bad ]"#
-            let watching = Task {
-                await host.run(
-                    "config", "watch", "/c", "--output", link.path, "-n", "2", "--", "sh", "-c", script, file.path,
-                    log.path)
-            }
-            try await log.lines(1)
-            _ = await tool.run("config", "set", "/c", "good")
-            let errors = "conclave config: applying version 0: sh ended with status 1\n"
-            #expect(await watching.value == .init(status: 0, output: "", errors: errors))
-            #expect(try String(contentsOfFile: log.path, encoding: .utf8) == "0 bad bad\n1 good good\n")
-            #expect(try FileManager.default.attributesOfItem(atPath: file.path)[.posixPermissions] as? Int == 0o640)
-            let refused = await tool.run(
-                "config", "get", "/c", "--output", FileManager.default.temporaryDirectory.path)
-            #expect(refused.status == 1 && refused.errors.contains("not a regular file"))
-            file.remove()
-            #expect(await tool.run("config", "get", "/c", "--output", link.path).errors.contains("dangling"))
-            let shell = try ChildProcess(
-                [
-                    "/bin/sh", "-c", #""$0" config get /c --output /dev/stdout >> "$1" 2>/dev/null"#,
-                    ToolFixture.executable, log.path,
-                ],
-                environment: ["CONCLAVE_SERVER": server.connectString])
-            #expect(await shell.wait() == .exited(code: 1))
         }
     }
 }

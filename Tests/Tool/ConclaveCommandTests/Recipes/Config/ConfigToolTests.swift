@@ -1,0 +1,127 @@
+import ConclaveArguments
+import ConclaveClient
+import ConclaveCommandKit
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Foundation
+import Recipes
+import TestFixtures
+import TestLanes
+import Testing
+import ToolFixtures
+
+@Suite("conclave config", .live, .runs(.conclave))
+struct ConfigToolTests {
+    @Test("`config watch --output` rewrites a symlink's target, keeps its mode, and continues after its command fails")
+    func watch() async throws {
+        try await withServer { server in
+            let (tool, host) = (ToolFixture(server: server.connectString), ToolFixture(server: server.connectString))
+            let (file, link, log) = (StartMark(), StartMark(), StartMark())
+            defer { for mark in [file, link, log] { mark.remove() } }
+            _ = FileManager.default.createFile(atPath: file.path, contents: nil, attributes: [.posixPermissions: 0o640])
+            try FileManager.default.createSymbolicLink(atPath: link.path, withDestinationPath: file.path)
+            _ = await tool.run("config", "set", "/c", "bad")
+            let script = #"echo "$CONCLAVE_VERSION $(cat) $(cat "$0")" >> "$1"; [ "$CONCLAVE_VALUE" != bad ]"#
+            let watching = Task {
+                await host.run(
+                    "config", "watch", "/c", "--output", link.path, "-n", "2", "--", "sh", "-c", script, file.path,
+                    log.path)
+            }
+            try await log.lines(1)
+            _ = await tool.run("config", "set", "/c", "good")
+            let errors = "conclave config: applying version 0: sh ended with status 1\n"
+            #expect(await watching.value == .init(status: 0, output: "", errors: errors))
+            #expect(try String(contentsOfFile: log.path, encoding: .utf8) == "0 bad bad\n1 good good\n")
+            #expect(try FileManager.default.attributesOfItem(atPath: file.path)[.posixPermissions] as? Int == 0o640)
+            let refused = await tool.run(
+                "config", "get", "/c", "--output", FileManager.default.temporaryDirectory.path)
+            #expect(refused.status == 1 && refused.errors.contains("not a regular file"))
+            file.remove()
+            #expect(await tool.run("config", "get", "/c", "--output", link.path).errors.contains("dangling"))
+            let shell = try ChildProcess(
+                [
+                    "/bin/sh", "-c", #""$0" config get /c --output /dev/stdout >> "$1" 2>/dev/null"#,
+                    ToolFixture.executable, log.path,
+                ],
+                environment: ["CONCLAVE_SERVER": server.connectString])
+            #expect(await shell.wait() == .exited(code: 1))
+        }
+    }
+
+    @Test("`config get` and `queue take` print a binary value unchanged, without adding a newline")
+    func values() async throws {
+        try await withServer { server in
+            let client = try await ZooKeeperClient.connect(to: server.connectString)
+            let bytes: [UInt8] = [0x63, 0xE9, 0, 0xFF, 0x0A]
+            try await client.create("/c", bytes)
+            try await DistributedQueue<[UInt8]>(client, at: "/q").put(bytes)
+            for words in [["config", "get", "/c"], ["queue", "take", "/q"]] {
+                let output = ByteSink()
+                let context = ToolContext(
+                    console: Console(output: output, errors: MemorySink()),
+                    environment: ["CONCLAVE_SERVER": server.connectString])
+                #expect(await Tool(context: context).run(words) == 0)
+                #expect(output.bytes == bytes, "\(words)")
+            }
+            await client.close()
+        }
+    }
+
+    @Test("`config` sets, gets and watches a value, and refuses a set whose --expect version is stale")
+    func configuration() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(
+                await tool.run("config", "get", "/c/a")
+                    == .init(status: 1, output: "", errors: "conclave config: there is no value at /c/a\n"))
+            #expect(await tool.run("config", "set", "/c/a", "one", "--expect", "none").output == "version 0\n")
+            #expect(await tool.run("config", "set", "/c/a", "two", "--expect", "0").output == "version 1\n")
+            #expect(await tool.run("config", "set", "/c/a", "three", "--expect", "0").status == 1)
+            #expect(await tool.run("config", "get", "/c/a").output == "two")
+            #expect(await tool.run("config", "get", "/c/a", "--latest").output == "two")
+            let json = await tool.run("config", "get", "/c/a", "--json").output
+            #expect(
+                json.hasPrefix("{\"version\":1,\"zxid\":\"0x") && json.hasSuffix("\"skipped\":0,\"value\":\"two\"}\n"))
+            #expect(await tool.run("config", "watch", "/c/a", "--count", "1").output == "two\n")
+            #expect(await tool.run("config", "gte", "/c/a").errors.contains("did you mean get?"))
+        }
+    }
+
+    @Test("`config set` warns only when it replaces JSON with a value that is not JSON, and still publishes it")
+    func replacingJSON() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            for value in ["plain", "still plain", #"{"rate": 1}"#, #"{"rate": 2}"#] {
+                #expect(await tool.run("config", "set", "/c/a", value).errors == "")
+            }
+            let result = await tool.run("config", "set", "/c/a", "{rate: 3}")
+            #expect(result.status == 0 && result.output == "version 4\n")
+            #expect(result.errors.contains("the previous value of /c/a was JSON and the new one is not"))
+        }
+    }
+
+    @Test("`config` keeps a limited history, rolls back to a kept version, and lists the subscribers' answers")
+    func history() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            for value in ["one", "two", "three"] {
+                #expect(await tool.run("config", "set", "/c/a", value, "--history", "2").status == 0)
+            }
+            let lines = await tool.run("config", "history", "/c/a").output.split(separator: "\n")
+            #expect(lines.count == 2 && lines[0].hasPrefix("version 2, ") && lines[0].hasSuffix(": three"))
+            #expect(await tool.run("config", "rollback", "/c/a", "1").output == "version 3\n")
+            #expect(await tool.run("config", "get", "/c/a").output == "two")
+            #expect(await tool.run("config", "history", "/c/a", "--count", "1").output.hasSuffix(": two\n"))
+            #expect(await tool.run("config", "rollback", "/c/a", "0").status == 1)
+            #expect(await tool.run("config", "rollback", "/c/a").status == 2)
+            #expect(await tool.run("config", "answers", "/c/a").output == "")
+            let client = try await ZooKeeperClient.connect(to: server.connectString)
+            let value = SharedConfiguration<[UInt8]>(client, at: "/c/a")
+            let revision = try #require(try await value.current())
+            try await value.acknowledge(revision, as: "host-7", refusal: "no room")
+            #expect(await tool.run("config", "answers", "/c/a").output == "host-7 refused version 3: no room\n")
+            await client.close()
+        }
+    }
+}

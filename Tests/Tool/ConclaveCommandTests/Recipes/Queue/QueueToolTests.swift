@@ -1,0 +1,110 @@
+import ConclaveClient
+import ConclaveCommandKit
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Foundation
+import Recipes
+import TestFixtures
+import TestLanes
+import Testing
+import ToolFixtures
+
+@Suite("conclave queue", .live, .runs(.conclave))
+struct QueueToolTests {
+    @Test("`queue` puts, lists, counts and takes items in order, and exits with 4 if the queue is empty or full")
+    func queue() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q/a", "one", "two", "three").status == 0)
+            #expect(await tool.run("queue", "size", "/q/a").output == "3\n")
+            #expect(await tool.run("queue", "take", "/q/a", "--count", "2").output == "one\ntwo\n")
+            let list = await tool.run("queue", "list", "/q/a", "--json").output
+            #expect(list.hasPrefix("{\"name\":\"qn-0000000002\",\"item\":\"three\",\"since\":"))
+            #expect(await tool.run("queue", "take", "/q/a", "--json").output == "{\"item\":\"three\"}\n")
+            #expect(
+                await tool.run("queue", "take", "/q/a", "--try")
+                    == .init(status: 4, output: "", errors: "conclave queue: there is no item at /q/a\n"))
+            #expect(await tool.run("queue", "take", "/q/a", "--timeout", "10ms").status == 4)
+            #expect(await tool.run("queue", "put", "/q/a", "x", "--limit", "1").status == 0)
+            #expect(
+                await tool.run("queue", "put", "/q/a", "y", "--limit", "1", "--try")
+                    == .init(status: 4, output: "", errors: "conclave queue: the queue at /q/a is full\n"))
+        }
+    }
+
+    @Test("`queue take` returns priority items in priority order, and delayed items only when they are due")
+    func forms() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q/p", "later", "--priority", "5").status == 0)
+            #expect(await tool.run("queue", "put", "/q/p", "now", "--priority=-5").status == 0)
+            let taken = await tool.run("queue", "take", "/q/p", "--form", "priority", "--count", "2")
+            #expect(taken.output == "now\nlater\n")
+            #expect(await tool.run("queue", "put", "/q/d", "late", "--delay", "1h").status == 0)
+            #expect(await tool.run("queue", "put", "/q/d", "soon", "--delay", "10ms").status == 0)
+            #expect(await tool.run("queue", "take", "/q/d", "--form", "delay").output == "soon")
+            #expect(await tool.run("queue", "take", "/q/d", "--form", "delay", "--try").status == 4)
+        }
+    }
+
+    @Test("`queue consume` retries a failed item, then makes it a dead letter, which `queue retry` puts back")
+    func consume() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q/c", "bad", "good", "better").status == 0)
+            let command = ["--", "sh", "-c", "test \"$CONCLAVE_ITEM\" != bad"]
+            let error = "conclave queue: sh ended with 1 for qn-0000000000\n"
+            let consume = ["queue", "consume", "/q/c", "--deliveries", "2", "--count"]
+            // What was given back comes again after those that had been read ahead.
+            #expect(await tool.run(consume + ["2"] + command) == .init(status: 0, output: "", errors: error))
+            #expect(await tool.run("queue", "put", "/q/c", "best").status == 0)
+            #expect(await tool.run(consume + ["1"] + command) == .init(status: 0, output: "", errors: error))
+            #expect(await tool.run("queue", "size", "/q/c").output == "0\n")
+            #expect(await tool.run("queue", "retry", "/q/c").output == "1\n")
+            #expect(await tool.run("queue", "size", "/q/c-dead").output == "0\n")
+            #expect(await tool.run("queue", "take", "/q/c", "--try").output == "bad")
+        }
+    }
+
+    @Test("SIGTERM during an item's command ends `queue consume`, and returns the item without counting an attempt")
+    func interrupted() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q/i", "it").status == 0)
+            let consumer = ToolFixture(server: server.connectString)
+            async let consuming = consumer.run("queue", "consume", "/q/i", "--identity", "me", "--", "sleep", "600")
+            try await until { await tool.run("queue", "list", "/q/i").output.contains("with me") }
+            consumer.interrupts.deliver(15)
+            #expect(await consuming.status == 143)
+            let list = await tool.run("queue", "list", "/q/i").output
+            #expect(!list.contains("tried") && !list.contains("with me"))
+        }
+    }
+
+    @Test("`queue consume` passes empty, binary and large items unchanged to its command's standard input")
+    func items() async throws {
+        try await withServer { server in
+            let client = try await ZooKeeperClient.connect(to: server.connectString)
+            let items: [[UInt8]] = [
+                Array("small".utf8), [UInt8](repeating: 0x78, count: 100_000), [0x63, 0xE9, 0, 0xFF, 0x0A],
+                [UInt8](repeating: 0xFF, count: 900_000), [],
+            ]
+            let queue = DistributedQueue<[UInt8]>(client, at: "/q")
+            for item in items { try await queue.put(item) }
+            let tool = ToolFixture(server: server.connectString)
+            let folder = try TemporaryDirectory(prefix: "conclave-test")
+            defer { folder.remove() }
+            let script =
+                "cat > '\(folder.path)'/$CONCLAVE_FENCING_TOKEN; echo ${#CONCLAVE_ITEM} >> '\(folder.path)'/lengths"
+            let result = await tool.run("queue", "consume", "/q", "--count", "5", "--", "sh", "-c", script)
+            #expect(result == .init(status: 0, output: "", errors: ""))
+            let lengths = try String(contentsOfFile: folder.path + "/lengths", encoding: .utf8)
+            #expect(lengths == "5\n100000\n0\n0\n0\n")
+            let names = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0 != "lengths" }
+            let found = try names.map { try Data(contentsOf: URL(filePath: folder.path + "/" + $0)) }
+            #expect(Set(found) == Set(items.map { Data($0) }))
+            await client.close()
+        }
+    }
+}

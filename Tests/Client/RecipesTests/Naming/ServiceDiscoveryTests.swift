@@ -55,7 +55,10 @@ struct ServiceDiscoveryTests {
             let services = Services<Place>(try await live.connect(), at: live.path)
             var one: ServiceRegistration<Place>? = try await services.register(Self.instance("1"))
             #expect(one?.isRegistered == true)
+            let isAlive = { [weak one] in one != nil }
             one = nil
+            // The task that maintains the node holds the registration for a moment.
+            try await until { !isAlive() }
             await services.waitUntilClean()
             #expect(try await services.instances(of: "orders").isEmpty)
         }

@@ -20,20 +20,25 @@ struct SoakRecipe: Sendable {
 
     /// Keeps the recipe's objects alive between calls. A queue, for example, keeps nodes for as long as it lives.
     final class Handle: Sendable {
+        /// A `Mutex` that holds a closure directly wraps it in another closure at every access, and so grows.
+        private struct State {
+            var body: Body?
+        }
+
         let place: Place
-        private let body: Mutex<Body?>
+        private let state: Mutex<State>
 
         init(_ place: Place, _ body: @escaping Body) {
             self.place = place
-            self.body = Mutex(body)
+            state = Mutex(State(body: body))
         }
 
         func perform(_ call: Call) async throws {
-            guard let body = body.withLock({ $0 }) else { throw LoadError("the soak has stopped") }
+            guard let body = state.withLock({ $0.body }) else { throw LoadError("the soak has stopped") }
             try await body(call)
         }
 
-        func release() { body.withLock { $0 = nil } }
+        func release() { state.withLock { $0.body = nil } }
     }
 
     let name: String

@@ -1,6 +1,5 @@
 import ConclaveArguments
 import ConclaveClient
-import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
@@ -9,6 +8,8 @@ import TestFixtures
 import TestLanes
 import Testing
 import ToolFixtures
+
+@testable import ConclaveCommandKit
 
 /// The rules of input and output. `Tests/Interop/run streams` tries them on every command, with real descriptors.
 @Suite("Input and output of the tool", .live)
@@ -54,6 +55,21 @@ struct InputOutputTests {
             #expect(await !tool.run("queue", "list", "/q").output.contains("tried"))
             #expect(await tool.run("queue", "take", "/q", "-n", "2", "--try").output == "c\nd\n")
         }
+    }
+
+    @Test("The format of standard error is called at the same stack depth after thousands of lines")
+    func formatDoesNotGrow() {
+        let (errors, addresses) = (MemorySink(), Heard<Int>())
+        let console = Console(output: MemorySink(), errors: errors)
+        console.formatErrors { text in
+            var local = 0
+            let address = withUnsafeMutablePointer(to: &local) { Int(bitPattern: $0) }
+            addresses.put(address)
+            return "[\(text)]"
+        }
+        for _ in 0..<2_000 { console.errorLine("line") }
+        #expect(Set(addresses.values).count == 1)
+        #expect(errors.text.hasSuffix("[line]\n"))
     }
 
     @Test("`queue take` returns an item that is too large to be claimed, in its place in the order")

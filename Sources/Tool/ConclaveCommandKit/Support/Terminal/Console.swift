@@ -18,6 +18,12 @@ package final class Console: Sendable {
         func check() throws(SystemError)
     }
 
+    /// This is no tuple, because a `Mutex` wraps a tuple's closure in another closure at every access, and so grows.
+    private struct ErrorForm {
+        var style: Style
+        var format: (@Sendable (String) -> String)?
+    }
+
     /// The text style for standard output. ``errorStyle`` is the style for standard error.
     package let style: Style
     package var errorStyle: Style { errorForm.withLock { $0.style } }
@@ -32,7 +38,7 @@ package final class Console: Sendable {
     private let output: any Sink
     private let errors: any Sink
     private let readerLeft: @Sendable () -> Void
-    private let errorForm: Mutex<(style: Style, format: (@Sendable (String) -> String)?)>
+    private let errorForm: Mutex<ErrorForm>
     private let lostReport = OneShot<Void>()
     private let writes = Mutex((begun: 0, ended: 0))
 
@@ -47,7 +53,7 @@ package final class Console: Sendable {
         self.isTerminal = isTerminal
         self.errorsAreTerminal = errorsAreTerminal
         style = Style(isOn: isTerminal && colours, isSealed: true)
-        errorForm = Mutex((Style(isOn: errorsAreTerminal && colours, isSealed: true), nil))
+        errorForm = Mutex(ErrorForm(style: Style(isOn: errorsAreTerminal && colours, isSealed: true)))
         self.width = width
         self.readerLeft = readerLeft
     }
@@ -105,7 +111,7 @@ package final class Console: Sendable {
 
     /// Makes standard error machine-readable. Every later line goes through `format` and has no colours.
     func formatErrors(_ format: @escaping @Sendable (String) -> String) {
-        errorForm.withLock { $0 = (Style(isOn: false, isSealed: true), format) }
+        errorForm.withLock { $0 = ErrorForm(style: Style(isOn: false, isSealed: true), format: format) }
     }
 
     /// Writes a line to standard error without applying the format set by ``formatErrors(_:)``.

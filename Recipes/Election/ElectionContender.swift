@@ -4,7 +4,7 @@ import RecipeLayouts
 
 /// A candidate in an election. It queues like the contender of a lock, and adds the candidate's side of a
 /// ``HandOver``: it takes the leader's place when the leader offers it, and it keeps terms increasing afterwards.
-final class ElectionContender: QueueContender {
+final class ElectionContender: LockContender {
     /// The leader's offer to this candidate, if the last listing showed one.
     private var offer: (leader: ContenderName, name: String)?
     /// Whether the last listing showed the node that records the latest hand-over.

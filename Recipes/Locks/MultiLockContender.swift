@@ -165,7 +165,7 @@ final class MultiLockContender {
         var predecessor: Place?
         for (place, member) in members.enumerated() {
             guard
-                let queue = QueuePlace(
+                let queue = ContenderPlace(
                     of: own[place], isShared: member.kind.isShared, among: queues.names[place], ownHolds: ownHolds)
             else { return .gone }
             guard let nearest = queue.predecessor else { continue }
@@ -181,7 +181,7 @@ final class MultiLockContender {
 
     private func pass(
         _ orphans: [LockDelay.Orphan], _ own: [ContenderName]
-    ) async throws(ZooKeeperError) -> QueueContender.Outcome {
+    ) async throws(ZooKeeperError) -> LockContender.Outcome {
         if orphans.isEmpty { return .first }
         return try await LockDelay(attempt: attempt, own: own.indices.map { node(own[$0], $0) }).pass(orphans)
     }
@@ -245,7 +245,7 @@ final class MultiLockContender {
         guard let report else { return }
         let positions = members.indices.compactMap { place -> QueuePosition? in
             let names = queues.names[place]
-            return QueuePlace(of: own[place], isShared: members[place].kind.isShared, among: names)
+            return ContenderPlace(of: own[place], isShared: members[place].kind.isShared, among: names)
                 .map { QueuePosition(ahead: $0.ahead, total: names.count { ContenderName($0) != nil }) }
         }
         if let farthest = positions.max(by: { $0.ahead < $1.ahead }) { report.tell(farthest) }

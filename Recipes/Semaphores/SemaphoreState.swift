@@ -72,7 +72,7 @@ struct SemaphoreState {
     ///
     /// - Parameter ownHolds: names of nodes that the task tree holds.
     func place(of own: ContenderName, wanting permits: Int, ownHolds: Set<NodeName>) -> Place {
-        guard let place = QueuePlace(of: own, isShared: false, among: queue) else { return .gone }
+        guard let place = ContenderPlace(of: own, isShared: false, among: queue) else { return .gone }
         if let predecessor = place.predecessor { return .behind(predecessor) }
         if limit - leases.count >= permits { return .free(limitVersion: limitVersion) }
         // Only a fixed limit can cause a self-deadlock, because a limit in a node may still be raised.
@@ -83,7 +83,7 @@ struct SemaphoreState {
     /// Returns the position of `own`. The number ahead counts the earlier waiters plus the leases that must be returned
     /// first.
     func position(of own: ContenderName, wanting permits: Int) -> QueuePosition? {
-        QueuePlace(of: own, isShared: false, among: queue).map {
+        ContenderPlace(of: own, isShared: false, among: queue).map {
             QueuePosition(ahead: $0.ahead + max(0, leases.count + permits - limit), total: leases.count + queue.count)
         }
     }

@@ -41,7 +41,7 @@ let recipeCases: [MicroCase] = [
         guard let name = ContenderName(names[20]) else { throw MicroError("no name") }
         return {
             for _ in 0..<64 {
-                guard QueuePlace(of: name, isShared: false, among: names)?.ahead == 20 else {
+                guard ContenderPlace(of: name, isShared: false, among: names)?.ahead == 20 else {
                     throw MicroError("another place")
                 }
             }

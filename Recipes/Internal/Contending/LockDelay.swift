@@ -32,7 +32,7 @@ struct LockDelay {
 
     /// Waits out the delays of `orphans`, deletes them and creates this hold's marker. If the contender does not get
     /// the lock, its marker is deleted again.
-    func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> QueueContender.Outcome {
+    func pass(_ orphans: [Orphan]) async throws(ZooKeeperError) -> LockContender.Outcome {
         do throws(ZooKeeperError) {
             let outcome = try await outcome(orphans)
             if case .lost = outcome, let marker { attempt.removePersistent(marker) }
@@ -43,7 +43,7 @@ struct LockDelay {
         }
     }
 
-    private func outcome(_ orphans: [Orphan]) async throws(ZooKeeperError) -> QueueContender.Outcome {
+    private func outcome(_ orphans: [Orphan]) async throws(ZooKeeperError) -> LockContender.Outcome {
         var (left, areOver, isMarked) = (orphans, false, false)
         while true {
             do throws(ZooKeeperError) {

@@ -13,7 +13,7 @@ struct ShortListing {
 
     /// Remembers the predecessor of `own` among `names`, unless its name is unusual and it may not be a contender.
     mutating func read(_ names: [String], for own: ContenderName) {
-        let nearest = QueuePlace(of: own, isShared: false, among: names)?.predecessor
+        let nearest = ContenderPlace(of: own, isShared: false, among: names)?.predecessor
         if let nearest, ForeignNodes.hasStandardName(nearest.text) { predecessor = nearest }
     }
 

@@ -45,7 +45,7 @@ struct ForeignLockWorkload: Sendable {
         do {
             let own = try await client.create(place.path + "/" + prefix, mode: .ephemeralSequential)
             while let name = ContenderName(RecipeHistory.name(of: own.path)),
-                let queue = QueuePlace(
+                let queue = ContenderPlace(
                     of: name, isShared: name.isShared, among: try await client.children(of: place.path).names)
             {
                 guard let predecessor = queue.predecessor else { return client.isHolding ? own : nil }

@@ -14,7 +14,7 @@ import ConclaveCore
 ///
 /// The fair lock and both sides of the read/write lock use this class as it is. Elections subclass it. Labels such as
 /// S6 refer to the guarantees in `docs/reference/Safety.md`.
-class QueueContender {
+class LockContender {
     /// The node that represents this contender in the queue.
     struct Node {
         let name: ContenderName
@@ -209,12 +209,12 @@ class QueueContender {
     }
 
     /// Finds this contender's place in a listing and reports it to the caller. Returns `nil` if the node is missing.
-    private func place(of own: Node, among names: [String]) -> QueuePlace? {
-        let place = QueuePlace(of: own.name, isShared: isShared, among: names, ownHolds: TaskHolds.names)
+    private func place(of own: Node, among names: [String]) -> ContenderPlace? {
+        let place = ContenderPlace(of: own.name, isShared: isShared, among: names, ownHolds: TaskHolds.names)
         guard let place else { return nil }
         report?.tell(QueuePosition(ahead: place.ahead, total: names.count { ContenderName($0) != nil }))
         isLowest =
-            place.ahead == 0 && (!isShared || QueuePlace(of: own.name, isShared: false, among: names)?.ahead == 0)
+            place.ahead == 0 && (!isShared || ContenderPlace(of: own.name, isShared: false, among: names)?.ahead == 0)
         return place
     }
 
@@ -292,7 +292,7 @@ extension Contenders {
     func acquire(
         _ kind: ContenderKind, isShared: Bool? = nil, patience: BlockingMode, deadline: Deadline,
         delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?,
-        using type: QueueContender.Type = QueueContender.self
+        using type: LockContender.Type = LockContender.self
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared
         // A candidate is never held back, because a leader can hand over only to a candidate that has a node.

@@ -73,7 +73,7 @@ extension Contenders {
                 let children = try await attempt.client.children(of: path).names
                 try await foreignNodes.inspect(at: children, below: path, before: own, with: attempt.client)
                 let names = foreignNodes.without(children)
-                guard let place = QueuePlace(of: own, isShared: false, among: names, ownHolds: others) else {
+                guard let place = ContenderPlace(of: own, isShared: false, among: names, ownHolds: others) else {
                     throw removed
                 }
                 guard let predecessor = place.predecessor else {

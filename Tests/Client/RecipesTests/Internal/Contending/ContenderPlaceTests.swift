@@ -4,15 +4,15 @@ import Testing
 @testable import Recipes
 
 @Suite("A contender's place among a lock's sequential nodes")
-struct QueuePlaceTests {
+struct ContenderPlaceTests {
     private typealias Names = SampleNames
 
     private static func place(
         _ kind: String, among others: [String], isShared: Bool = false, ownHolds: Set<NodeName> = []
-    ) throws -> QueuePlace {
+    ) throws -> ContenderPlace {
         let own = try #require(ContenderName(Names.name(5, kind)))
         return try #require(
-            QueuePlace(of: own, isShared: isShared, among: others + [own.text], ownHolds: ownHolds))
+            ContenderPlace(of: own, isShared: isShared, among: others + [own.text], ownHolds: ownHolds))
     }
 
     @Test("An exclusive contender waits for its immediate predecessor, whether that is a reader or a writer")
@@ -43,6 +43,6 @@ struct QueuePlaceTests {
     @Test("A contender whose node is missing from the listing has no position")
     func gone() throws {
         let own = try #require(ContenderName(Names.name(5)))
-        #expect(QueuePlace(of: own, isShared: false, among: [Names.other(1)]) == nil)
+        #expect(ContenderPlace(of: own, isShared: false, among: [Names.other(1)]) == nil)
     }
 }

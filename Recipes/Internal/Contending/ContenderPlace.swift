@@ -2,7 +2,7 @@ import ConclaveCore
 
 /// A contender's place in a lock's queue, computed from one listing. Contenders are ordered by sequence number, and
 /// every earlier contender blocks a later one unless both are readers.
-package struct QueuePlace: Hashable, Sendable {
+package struct ContenderPlace: Hashable, Sendable {
     /// The nearest earlier contender that blocks this one, or `nil` if this contender may hold.
     package let predecessor: ContenderName?
     /// The number of earlier contenders that block this one.

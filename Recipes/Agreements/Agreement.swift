@@ -181,8 +181,10 @@ public struct Agreement<Change: QueueItem>: Sendable {
             case .abort: try await participant.abort(change)
             }
         }
-        guard let end else { return try await role.serve(nodes, sessions, closing: OneShot()) }
-        try await Standby.closing(at: end) { try await role.serve(nodes, sessions, closing: $0) }
+        guard let end else {
+            return try await role.serve(nodes, sessions, until: GracefulShutdown(requestedBy: OneShot()))
+        }
+        try await GracefulShutdown.runWithoutCancelling(at: end) { try await role.serve(nodes, sessions, until: $0) }
     }
 
     /// Takes part in every change proposed to this name, with an empty identity and no time limit for steps.

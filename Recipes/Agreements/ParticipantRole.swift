@@ -28,15 +28,15 @@ struct ParticipantRole: Sendable {
     let retries: RestartPolicy
     let perform: @Sendable (Step, ProposedChange<[UInt8]>) async throws -> Void
 
-    func serve(_ nodes: AgreementNodes, _ sessions: any SessionSource, closing: OneShot<Void>) async throws {
+    func serve(_ nodes: AgreementNodes, _ sessions: any SessionSource, until shutdown: GracefulShutdown) async throws {
         try nodes.check(name, "the name of a participant")
         let rivals = Contenders(sessions, at: nodes.lock(name), identity: identity, acl: nodes.acl)
-        try await Standby.serve(among: rivals, as: AgreementNodes.recipe, until: closing) { hold in
-            try await follow(nodes, hold, closing)
+        try await Standby.serve(among: rivals, as: AgreementNodes.recipe, until: shutdown) { hold in
+            try await follow(nodes, hold, shutdown)
         }
     }
 
-    private func follow(_ nodes: AgreementNodes, _ hold: Hold, _ closing: OneShot<Void>) async throws {
+    private func follow(_ nodes: AgreementNodes, _ hold: Hold, _ shutdown: GracefulShutdown) async throws {
         try await withThrowingTaskGroup(of: Event.self) { group in
             var begun: Set<NodeName> = []
             var waiting: [Participation] = []
@@ -45,15 +45,15 @@ struct ParticipantRole: Sendable {
                 try Task.checkCancellation()
                 var isFresh = false
                 // A long inbox is listed once, not again for each change that leaves it.
-                if isStale, waiting.isEmpty, closing.value == nil {
+                if isStale, waiting.isEmpty, !shutdown.isRequested {
                     let (found, watch) = try await readInbox(nodes, hold, without: begun)
                     (waiting, isStale, isFresh) = (found, false, true)
                     group.addTask {
-                        _ = try await Standby.unless(closing) { try await watch.fired() }
+                        _ = try await shutdown.interrupting { try await watch.fired() }
                         return .inboxChanged
                     }
                 }
-                while running < concurrency, closing.value == nil, let next = waiting.popLast() {
+                while running < concurrency, !shutdown.isRequested, let next = waiting.popLast() {
                     begun.insert(NodeName(next.id))
                     running += 1
                     group.addTask { [isFresh] in .ended(NodeName(next.id), try await next.run(isFresh: isFresh)) }

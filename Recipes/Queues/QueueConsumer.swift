@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveSystem
 
 /// Claims items in one session and hands them to a body.
 struct QueueConsumer<Item: QueueItem>: Sendable {
@@ -10,9 +9,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
     let core: QueueCore<Item>
     let pauses: RetryPauses
     let onFailure: Listener?
-    /// Fires at a graceful shutdown, after which no more items are claimed; `nil` if only cancellation stops the
-    /// consumer.
-    let closing: OneShot<Void>?
+    let shutdown: GracefulShutdown
 
     /// Runs `concurrency` consumer loops in parallel. The first loop that throws cancels the others.
     func run(
@@ -36,13 +33,15 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         if let error { throw error }
     }
 
-    /// Claims and handles one item at a time. Returns after `closing` has fired, and throws if a claim fails or the
+    /// Claims and handles one item at a time. Returns at a graceful shutdown, and throws if a claim fails or the
     /// task is cancelled.
     func run(_ body: Body) async throws(ZooKeeperError) {
         var failures = 0
-        while closing?.value == nil {
+        while !shutdown.isRequested {
             // An item claimed just as the shutdown begins is still handled, because its delivery has been counted.
-            let claimed = try await unlessClosing { () throws(ZooKeeperError) in try await core.claim(.until(.never)) }
+            let claimed = try await shutdown.interrupting { () throws(ZooKeeperError) in
+                try await core.claim(.until(.never))
+            }
             guard case let delivery?? = claimed else { return }
             failures = try await handle(delivery, body) ? 0 : failures + 1
             // Wait until the delivery's outcome is recorded, because the client may be closed as soon as `run` returns.
@@ -50,13 +49,8 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             let rest = failures == 0 ? .zero : pauses.rest(afterFailures: failures)
             guard rest > .zero else { continue }
             // If the sleep is cancelled, the next claim throws `cancelled`.
-            _ = try? await unlessClosing { try await core.client.runtime.sleep(for: rest) }
+            _ = try? await shutdown.interrupting { try await core.client.runtime.sleep(for: rest) }
         }
-    }
-
-    private func unlessClosing<R, Failure: Error>(_ wait: () async throws(Failure) -> R) async throws(Failure) -> R? {
-        guard let closing else { return try await wait() }
-        return try await Standby.unless(closing, wait)
     }
 
     /// Runs the body, and then finishes the item or gives it back. Returns whether the item was handled without an
@@ -67,7 +61,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                 do {
                     try await body(delivery)
                 } catch {
-                    let isStop = await Standby.isStop(error, closing, on: core.client.runtime)
+                    let isStop = await shutdown.isStop(error, on: core.client)
                     // A body that was cancelled because the claim was lost has nothing to give back.
                     guard delivery.hold.isLive else { throw error }
                     if isStop {
@@ -84,7 +78,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             return true
         } catch {
             if Task.isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
-            if closing?.value == nil || !error.isCancellation {
+            if !shutdown.isRequested || !error.isCancellation {
                 core.report(error, "delivery \(delivery.count) of the item \(delivery.name) has failed")
                 onFailure?(delivery, error)
             }

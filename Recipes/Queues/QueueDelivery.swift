@@ -120,7 +120,12 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// client earlier may cause the item to be delivered again.
     package func waitUntilSettled() async {
         guard let settled = settlement.withLock({ $0 }), settled.value == nil else { return }
-        _ = await Standby.unless(settled) { for await _ in core.client.states {} }
+        _ = await Scope.run {
+            for await _ in core.client.states {}
+        } until: { () async throws(CancellationError) in
+            try await settled.wait()
+            return true
+        }
     }
 
     /// The operations that release the claim. After the last allowed delivery they also move the item to the dead

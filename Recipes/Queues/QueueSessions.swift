@@ -84,8 +84,8 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         pauses: RetryPauses, onFailure: QueueConsumer<Item>.Listener?, until end: (@Sendable () async throws -> Void)?,
         _ body: QueueConsumer<Item>.Body
     ) async throws(ZooKeeperError) {
-        try await serve(until: end) { core, closing throws(ZooKeeperError) in
-            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, closing: closing).run(body)
+        try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
+            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown).run(body)
         }
     }
 
@@ -95,8 +95,8 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         until end: (@Sendable () async throws -> Void)?,
         _ body: @escaping @Sendable (QueueDelivery<Item>) async throws -> Void
     ) async throws(ZooKeeperError) {
-        try await serve(until: end) { core, closing throws(ZooKeeperError) in
-            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, closing: closing)
+        try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
+            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown)
                 .run(concurrency: concurrency, body)
         }
     }
@@ -104,14 +104,16 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     /// Runs `consume`, and runs it again on the next session whenever a session is lost.
     private func serve(
         until end: (@Sendable () async throws -> Void)?,
-        _ consume: (QueueCore<Item>, _ closing: OneShot<Void>?) async throws(ZooKeeperError) -> Void
+        _ consume: (QueueCore<Item>, GracefulShutdown) async throws(ZooKeeperError) -> Void
     ) async throws(ZooKeeperError) {
         guard let end else {
-            return try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, nil) }
+            return try await run(timeout: nil) { core, _ throws(ZooKeeperError) in
+                try await consume(core, GracefulShutdown())
+            }
         }
         do throws(ZooKeeperError) {
-            try await Standby.closing(at: end) { closing throws(ZooKeeperError) in
-                try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, closing) }
+            try await GracefulShutdown.runWithoutCancelling(at: end) { shutdown throws(ZooKeeperError) in
+                try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, shutdown) }
             }
         } catch {
             guard Task.isCancelled else { throw error }

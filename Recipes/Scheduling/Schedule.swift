@@ -111,13 +111,17 @@ public struct Schedule: Sendable {
     public func run(
         until end: @escaping @Sendable () async throws -> Void, _ job: (Run) async throws -> Void
     ) async throws {
-        try await Standby.closing(at: end) { try await run(closing: $0, job) }
+        try await GracefulShutdown.runWithoutCancelling(at: end) { try await serve(until: $0, job) }
     }
 
     /// Acts as a scheduler until `closing` fires, after which no new run starts.
     package func run(closing: OneShot<Void>, _ job: (Run) async throws -> Void) async throws {
-        try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: closing, standingBy: standBy) { hold in
-            try await Scheduler(schedule: self, hold: hold, closing: closing).run(job)
+        try await serve(until: GracefulShutdown(requestedBy: closing), job)
+    }
+
+    private func serve(until shutdown: GracefulShutdown, _ job: (Run) async throws -> Void) async throws {
+        try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: shutdown, standingBy: standBy) { hold in
+            try await Scheduler(schedule: self, hold: hold, shutdown: shutdown).run(job)
         }
     }
 

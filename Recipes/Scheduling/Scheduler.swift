@@ -27,7 +27,7 @@ struct Scheduler: Sendable {
 
     let schedule: Schedule
     let hold: Hold
-    let closing: OneShot<Void>
+    let shutdown: GracefulShutdown
 
     private var client: ZooKeeperClient { hold.client }
     private var path: String { Schedule.statePath(schedule.path) }
@@ -57,7 +57,7 @@ struct Scheduler: Sendable {
         var (hasWaited, failures) = (false, 0)
         // Whether the schedule was paused when the observer was last called; `nil` before the first call.
         var reportedPause: Bool?
-        while closing.value == nil {
+        while !shutdown.isRequested {
             var new = state
             let claimed = new.advance(to: written.stat.mtime, rules, controlNode.control, hasWaited: hasWaited)
             let hasMoved = new != state
@@ -126,7 +126,7 @@ struct Scheduler: Sendable {
     /// Sleeps until `end` or until a watch fires. Returns whether the control node may have changed; `nil` at a
     /// shutdown.
     private func sleep(until end: Instant, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool? {
-        try await Standby.unless(closing) { () async throws(ZooKeeperError) in
+        try await shutdown.interrupting { () async throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 return try await attempt.wait(upTo: max(.zero, end.duration(since: client.runtime.now))) != nil
             } catch {
@@ -153,7 +153,7 @@ struct Scheduler: Sendable {
                 }
             }
         } catch {
-            let isInterrupted = await Standby.isStop(error, closing, on: client.runtime)
+            let isInterrupted = await shutdown.isStop(error, on: client)
             (outcome, failure) = isInterrupted ? (.interrupted, nil) : (.failed, error)
         }
         let time = client.runtime.now.duration(since: claim.moment)
@@ -169,7 +169,7 @@ struct Scheduler: Sendable {
 
     /// Returns whether to hand over to a standby, because the job has failed too often in a row on this host.
     private func handsOver(after failures: Int) async -> Bool {
-        guard let limit = schedule.handOverAfter, failures >= max(1, limit), closing.value == nil else { return false }
+        guard let limit = schedule.handOverAfter, failures >= max(1, limit), !shutdown.isRequested else { return false }
         // If the listing fails, stay active and check again after the next failure, which is reported like this one.
         guard let names = try? await client.children(of: schedule.schedulers.path).names,
             names.compactMap(ContenderName.init).count > 1

@@ -3,7 +3,8 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// Shuts down a long-running call gracefully: running bodies (the user's closures) finish, and no new body starts.
+/// Implements the `until:` parameter of long-running calls: running bodies (the user's closures) finish, and no new
+/// body starts.
 final class GracefulShutdown: Sendable {
     private struct State {
         var isClosed = false
@@ -21,23 +22,22 @@ final class GracefulShutdown: Sendable {
     /// Creates an instance whose shutdown is never requested.
     init() { closing = nil }
 
-    private init(_ closing: OneShot<Void>) { self.closing = closing }
+    /// Creates an instance for a call that ends by itself once `closing` has fired.
+    init(requestedBy closing: OneShot<Void>) { self.closing = closing }
 
-    /// Runs `call`, and cancels it once `end` has returned and all running bodies have finished.
+    var isRequested: Bool { closing?.value != nil }
+
+    /// Runs `call`, and cancels it once `end` has returned and all bodies in ``during(on:_:)`` have finished.
     ///
     /// - Throws: the error of `call` or of one of its last bodies. A shutdown or a cancellation returns normally.
     static func run(
         at end: @escaping @Sendable () async throws -> Void, _ call: (GracefulShutdown) async throws -> Void
     ) async throws {
-        let grace = GracefulShutdown(OneShot())
+        let grace = GracefulShutdown(requestedBy: OneShot())
         let result = await Scope.run {
             try await call(grace)
         } until: { () async throws(CancellationError) in
-            // An error from `end` requests the shutdown just as a return does.
-            try? await end()
-            if Task.isCancelled { throw CancellationError() }
-            grace.update { $0.isClosed = true }
-            grace.closing?.fire(())
+            try await grace.request(after: end)
             try await grace.idle.wait()
             return true
         }
@@ -48,9 +48,54 @@ final class GracefulShutdown: Sendable {
         guard grace.idle.value != nil, isHarmless else { throw error }
     }
 
+    /// Runs a call that must clean up after its last body, and so is not cancelled. It ends by itself when it sees
+    /// ``isRequested``, which becomes true once `end` has returned.
+    static func runWithoutCancelling<Failure: Error>(
+        at end: @escaping @Sendable () async throws -> Void, _ call: (GracefulShutdown) async throws(Failure) -> Void
+    ) async throws(Failure) {
+        let grace = GracefulShutdown(requestedBy: OneShot())
+        try await Scope.run { () async throws(Failure) in
+            try await call(grace)
+        } until: { () async throws(CancellationError) in
+            try await grace.request(after: end)
+            return false
+        }.get()
+    }
+
+    private func request(after end: @Sendable () async throws -> Void) async throws(CancellationError) {
+        // An error from `end` requests the shutdown just as a return does.
+        try? await end()
+        if Task.isCancelled { throw CancellationError() }
+        update { $0.isClosed = true }
+        closing?.fire(())
+    }
+
+    /// Runs `wait`, and cancels it when the shutdown is requested. Returns `nil` if the shutdown or the task's
+    /// cancellation has interrupted it. If the call has no graceful shutdown, this method only runs `wait`.
+    ///
+    /// - Parameter companion: runs beside `wait`, and is cancelled when the wait ends.
+    func interrupting<R, Failure: Error>(
+        beside companion: (@Sendable () async -> Void)? = nil, _ wait: () async throws(Failure) -> R
+    ) async throws(Failure) -> R? {
+        guard let closing else { return try await wait() }
+        let result = await Scope.run(
+            wait,
+            until: { () async throws(CancellationError) in
+                try await closing.wait()
+                return true
+            }, beside: companion)
+        if case .failure = result, Task.isCancelled || isRequested { return nil }
+        return try result.get()
+    }
+
     /// Returns whether a body threw `error` because of cancellation or the shutdown, rather than because it failed.
+    ///
+    /// A body that observes the same shutdown may notice it first, so this method waits briefly for the request.
     func isStop(_ error: any Error, on client: ZooKeeperClient) async -> Bool {
-        await Standby.isStop(error, closing, on: client.runtime)
+        guard !Task.isCancelled, closing != nil, error.isCancellation else { return Task.isCancelled }
+        // The sleep ends early at a shutdown or a cancellation, and the next line checks both.
+        _ = try? await interrupting { try await client.runtime.sleep(for: RecipeLimits.lastAnswer) }
+        return Task.isCancelled || isRequested
     }
 
     /// Runs work that would wait through any outage, and cancels it if the client is disconnected during the shutdown.

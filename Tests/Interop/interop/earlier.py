@@ -51,7 +51,9 @@ def build(commit, product):
     subprocess.run(["tar", "-x", "-C", sources], input=archive, check=True)
     shutil.copytree(HOLDER.parent, sources / "Sources" / "interop-holder")
     with open(sources / "Package.swift", "a") as manifest:
-        manifest.write('\npackage.targets.append(.executableTarget(name: "interop-holder", dependencies: ["Recipes"]))\n')
+        # A release may have a holder of its own, which the present one replaces.
+        manifest.write('\npackage.targets.removeAll { $0.name == "interop-holder" }\n'
+                       'package.targets.append(.executableTarget(name: "interop-holder", dependencies: ["Recipes"]))\n')
     process = harness.spawn(["swift", "build", "--product", product, "-debug-info-format", "none",
                              "--disable-index-store"], cwd=sources, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     output = process.communicate(timeout=900)[0]

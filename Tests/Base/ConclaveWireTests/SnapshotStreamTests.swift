@@ -228,7 +228,7 @@ struct SnapshotStreamTests {
         }
     }
 
-    @Test("A large snapshot record that arrives in small pieces decodes correctly and in linear time")
+    @Test("A large snapshot record that arrives in small pieces decodes correctly")
     func largeRecord() throws {
         let entries = (0..<20_000).map { ACL(.read, for: Identity(scheme: "ip", id: "10.0.0.\($0)")) }
         let stream = written {

@@ -73,7 +73,14 @@ import Testing
         }
         #expect(client.driver.load.watchers == 3)
         watches.removeAll()
-        #expect(try await peer.request().body == .removeWatches(path: "/a", type: 2))
+        let removal = try await peer.request()
+        #expect(removal.body == .removeWatches(path: "/a", type: 2))
+        peer.reply(removal.xid)
+        async let sync: Void = client.sync()
+        let next = try await peer.request()
+        #expect(next.body == .sync(path: "/"))
+        peer.reply(next.xid, .path("/"), to: .sync)
+        try await sync
         #expect(client.driver.load.watchers == 0)
     }
 

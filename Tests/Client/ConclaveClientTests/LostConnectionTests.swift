@@ -168,9 +168,10 @@ import Testing
         #expect(error?.message.contains("odd") == true)
         #expect(client.state == .authenticationFailed)
         #expect(await peer.isClosed())
+        #expect(await Self.error { try await client.sync() }?.code == .authenticationFailed)
     }
 
-    @Test("Connecting to an address where no server listens throws unreachable, with the cause")
+    @Test("Connecting to an address where no server listens throws unreachable, and names the time limit")
     func unreachable() async throws {
         let server = try FakeServer()
         server.stop()
@@ -180,6 +181,7 @@ import Testing
             _ = try await ZooKeeperClient.connect(to: server.connectString, options: options)
         }
         #expect(error?.code == .unreachable)
+        #expect(error?.message.contains("within 100 ms") == true)
     }
 
     @Test("Cancelling a connect throws cancelled and closes the connection")

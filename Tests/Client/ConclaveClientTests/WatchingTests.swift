@@ -48,9 +48,10 @@ import Testing
                 try await client.delete("/a/b")
                 try await client.delete("/a")
                 #expect(
-                    try await Self.take(4, from: plain) == [
+                    try await Self.take(5, from: plain) == [
                         WatchEvent(.created, path: "/a"), WatchEvent(.childrenChanged, path: "/a"),
                         WatchEvent(.dataChanged, path: "/a"), WatchEvent(.childrenChanged, path: "/a"),
+                        WatchEvent(.deleted, path: "/a"),
                     ])
                 #expect(
                     try await Self.take(6, from: deep) == [

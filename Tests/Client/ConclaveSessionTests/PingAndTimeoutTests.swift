@@ -138,13 +138,21 @@ import Testing
         var talk = try Conversation("a:1", { $0.holdMarginMilliseconds = 1_000 })
         talk.establish()
         talk.lose()
+        var seen = talk.actions()
+        for (milliseconds, lapses) in [(7_999, 0), (1, 1), (10, 1)] as [(Int64, Int)] {
+            talk.pass(milliseconds)
+            seen += talk.actions()
+            #expect(seen.count { $0 == .holdLapsed } == lapses)
+        }
+        // The machine still waits for the answer to its last wish.
+        for action in seen {
+            if case .resolve(let attempt, _) = action { talk.machine.resolved(attempt, addresses: 1, now: talk.now) }
+        }
+        talk.openConnection()
+        talk.accept()
         _ = talk.actions()
-        talk.pass(7_999)
-        #expect(!talk.actions().contains(.holdLapsed))
-        talk.pass(1)
-        #expect(talk.actions().filter { $0 == .holdLapsed }.count == 1)
-        talk.pass(10)
-        #expect(!talk.actions().contains(.holdLapsed))
+        talk.pass(8_000)
+        #expect(talk.actions().count { $0 == .holdLapsed } == 1)
     }
 
     @Test("After a reconnection, the hold window starts when the connect request was sent")

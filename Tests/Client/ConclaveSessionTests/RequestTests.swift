@@ -111,12 +111,15 @@ import WireFixtures
     func manyFrames() throws {
         var talk = try Conversation()
         talk.establish()
-        for _ in 0..<100 { try talk.submit(.delete(path: "/a", version: -1)) }
+        for _ in 0..<102 { try talk.submit(.delete(path: "/a", version: -1)) }
         var writer = ByteWriter()
         for xid in 1...100 { writer.writeReplyFrame(xid: Int32(xid), zxid: Zxid(rawValue: 5)) }
-        writer.writeReplyFrame(xid: ReservedXid.auth, zxid: .zero)
+        writer.writeReplyFrame(xid: 101, zxid: .zero, error: .sessionExpired)
+        writer.writeReplyFrame(xid: 102, zxid: .zero)
         talk.receive(writer.bytes)
-        #expect(talk.actions().completions.count == 100)
+        let completions = talk.actions().completions
+        #expect(completions.count == 102)
+        #expect("\(completions.suffix(1))".contains("SessionExpired"))
     }
 
     @Test(

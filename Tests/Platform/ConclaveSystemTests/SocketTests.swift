@@ -48,7 +48,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
         try client.setKeepAlive()
     }
 
-    @Test("An IPv6 wildcard listener accepts IPv4 connections, unless onlyIPv6 is set")
+    @Test("An IPv6 wildcard listener accepts IPv4 connections")
     func bothFamilies() throws {
         let listener = try Socket.listen(on: .any6(port: 0))
         defer { listener.close() }

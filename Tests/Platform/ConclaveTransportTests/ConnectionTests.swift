@@ -302,17 +302,18 @@ import TransportFixtures
     @Test("Closing a connection inside a callback is reported once, after the callback, and sends nothing more")
     func closesInside() async throws {
         try await withLoop { loop in
-            let depth = Atomic(0)
+            let own = Mutex<ConnectionRecorder?>(nil)
             let recorder = ConnectionRecorder(onReceive: { connection, _ in
-                depth.add(1, ordering: .relaxed)
                 connection.close()
                 connection.close()
                 connection.send([1])
                 connection.finish()
                 connection.pauseReading()
                 connection.resumeReading()
-                depth.subtract(1, ordering: .relaxed)
+                let events = own.withLock { $0.take() }?.log.values
+                #expect(events == [.received(3)])
             })
+            own.withLock { $0 = recorder }
             let (_, peer) = try await makeConnection(on: loop, recorder)
             try peer.send([1, 2, 3])
             #expect(await recorder.closed() == .local)

@@ -263,7 +263,7 @@ import Testing
         }
     }
 
-    @Test("An event loop that has ended is deallocated and leaves no descriptor open")
+    @Test("An event loop that has ended is deallocated")
     func noLeak() async throws {
         weak var leaked: EventLoop?
         do {

@@ -30,12 +30,15 @@ struct PipelineTests {
     func orderWithinAConnection() throws {
         var server = MachineHarness()
         let client = try server.connect().id
+        let other = try server.connect().id
         _ = try server.perform(.create("/a", [1]), on: client)
         let write = server.send(.setData(path: "/a", data: [2], version: -1), on: client)
         let read = server.send(.getData(path: "/a", watch: false), on: client)
         let second = server.send(.setData(path: "/a", data: [3], version: -1), on: client)
         let last = server.send(.getData(path: "/a", watch: false), on: client)
         #expect(try server.next(client) == nil)
+        server.send(.exists(path: "/a", watch: false), on: other)
+        #expect(try server.next(other, for: .exists) != nil)
         server.sync(1)
         var seen: [(Int32, ReplyBody)] = []
         for operation in [OperationCode.setData, .getData] {

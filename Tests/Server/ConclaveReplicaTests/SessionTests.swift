@@ -23,7 +23,8 @@ struct SessionTests {
             ConnectRequest(
                 lastZxidSeen: .zero, timeoutMilliseconds: 10_000, session: .none, password: [], readOnly: nil))
         server.sync()
-        #expect(try server.connectResponse(id)?.readOnly == nil)
+        let response = try server.connectResponse(id)
+        #expect(response != nil && response?.readOnly == nil)
     }
 
     @Test("Session passwords equal those that Apache's server derives from the same session ids")
@@ -140,6 +141,9 @@ struct SessionTests {
         let other = server.open()
         server.deliver(Array("nope".utf8), on: other)
         #expect(server.closed[other] != nil)
+        let client = try server.connect().id
+        server.deliver(Array("ruok".utf8), on: client)
+        #expect(server.commands.count == 1)
     }
 
     @Test("After a restart, sessions get a full timeout, and ephemeral nodes without a session are deleted")
@@ -158,5 +162,15 @@ struct SessionTests {
                 lastZxidSeen: .zero, timeoutMilliseconds: 6000, session: session.session, password: session.password,
                 readOnly: false))
         #expect(try restarted.connectResponse(again)?.session == session.session)
+
+        var (tree, effects) = (DataTree(), TreeEffects())
+        let header = TransactionHeader(session: session.session, cxid: 0, zxid: Zxid(rawValue: 1), timeMilliseconds: 0)
+        let create = CreateChange(
+            form: .create, path: "/e", data: nil, acl: .open, isEphemeral: true, parentChildCreates: 1)
+        tree.apply(Transaction(header: header, change: .create(create)), effects: &effects)
+        #expect(tree.find("/e") != nil)
+        var orphaned = MachineHarness(tree: tree)
+        orphaned.sync()
+        #expect(orphaned.machine.tree.find("/e") == nil)
     }
 }

@@ -205,7 +205,7 @@ struct ConfigurationTests {
     }
 
     @Test(
-        "An invalid value is refused with its file, line, key and value, and with the allowed values",
+        "An invalid value is refused with its file, line and key, and with the allowed values",
         arguments: [
             ("tickTime=0", "from 1"), ("tickTime=abc", "whole number"), ("tickTime=99999999999", "whole number"),
             ("clientPort=65536", "from 0 to 65535"),

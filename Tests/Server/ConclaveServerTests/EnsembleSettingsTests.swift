@@ -155,7 +155,7 @@ struct EnsembleSettingsTests {
     }
 
     @Test(
-        "An invalid ensemble value is refused with its file, line, key and value, and with the allowed values",
+        "An invalid ensemble value is refused with its file and line, and with the allowed values",
         arguments: [
             ("initLimit=0", "from 1"), ("syncLimit=x", "ticks"), ("peerType=chief", "participant or observer"),
             ("electionAlg=2", "must be 3"), ("standaloneEnabled=maybe", "true or false"),

@@ -226,8 +226,8 @@ struct LocalQuorumTests {
             let lonely = try await ZooKeeperClient.connect(to: try quorum.connectString(of: leader))
             _ = try await client.create("/a", Array("before".utf8))
             try await quorum.partition([leader])
-            // One of these fails with the connection, or is made without one and waits for a server.
-            let writes = Task { while true { _ = try await lonely.setData(at: "/a", to: Array("lonely".utf8)) } }
+            // This write fails with the connection, or is made without one and waits for a server.
+            let writes = Task { _ = try await lonely.setData(at: "/a", to: Array("lonely".utf8)) }
             let next = try await quorum.untilLeader(otherThan: leader)
             try await quorum.untilNotServing(leader)
             writes.cancel()

@@ -62,7 +62,7 @@ struct ServerEventTests {
         #expect(events.last?.kind == .stopped)
     }
 
-    @Test("A start that fails has delivered its warning events by the time it throws")
+    @Test("A start in a directory that is in use throws, and sends no event")
     func failedStart() async throws {
         let running = try await ZooKeeperServer.startTemporary()
         let heard = Heard<ServerEvent>()

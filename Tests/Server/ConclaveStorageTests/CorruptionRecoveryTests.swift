@@ -213,15 +213,15 @@ import Testing
     @Test("Recovery falls back to an older snapshot when reading the newest one fails")
     func unreadableSnapshot() throws {
         let whole = try History.threeFiles()
-        var starts = 0
+        var fallbacks = 0
         for read in 0..<200 {
             var disk = whole
             disk.readFailures = [read: .other(errno: 5)]
             guard let (_, target, recovered) = try? History.recover(disk) else { continue }
-            starts += 1
+            if recovered.snapshot == "snapshot.a" { fallbacks += 1 }
             #expect(target.holdsExactly(through: Zxid(rawValue: 30)), "read \(read)")
             #expect(recovered.lastZxid == Zxid(rawValue: 30))
         }
-        #expect(starts > 0)
+        #expect(fallbacks > 0)
     }
 }

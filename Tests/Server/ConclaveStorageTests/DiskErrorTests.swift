@@ -140,6 +140,7 @@ import Testing
         _ = try store.append(History.batch(1...1))
         let used = store.disk.paths.reduce(0) { $0 + (store.disk.contents(of: $1)?.count ?? 0) }
         #expect(used > 8192)
+        store.disk.capacity = used
         for zxid in Int64(2)...20 { _ = try store.append(History.batch(zxid...zxid)) }
         #expect(store.disk.contents(of: History.log(1))?.count == 8192)
     }

@@ -92,6 +92,9 @@ import Testing
         #expect(expiry.timeoutMilliseconds(of: session) == 50)
         #expect(expiry.expire(now: at(60)) == [session])
         #expect(expiry.expire(now: at(2000)).isEmpty)
+        for timeout: Int64 in [50, 1000] { expiry.add(session, timeoutMilliseconds: timeout, now: at(2000)) }
+        #expect(expiry.expire(now: at(2999)).isEmpty)
+        #expect(expiry.expire(now: at(3010)) == [session])
     }
 
     @Test("A session that is added again on every ping causes at most one sweep per timeout")

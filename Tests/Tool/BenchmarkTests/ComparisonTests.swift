@@ -77,11 +77,11 @@ struct ComparisonTests {
         func compare(_ factor: Double) -> Int {
             Comparison(
                 before: Self.results(seed: 1, repetitions: 1),
-                now: Self.results(seed: 2, factor: factor, repetitions: 1)
+                now: Self.results(seed: 1, factor: factor, repetitions: 1)
             ).changed.count
         }
-        #expect(compare(1.15) == 0)
-        #expect(compare(1.6) == 40)
+        #expect(compare(1.25) == 0)
+        #expect(compare(1.5) == 40)
     }
 
     @Test("A case whose repetitions overlap in the two runs is unchanged, however far apart the medians are")

@@ -133,7 +133,8 @@ struct EngineTests {
     func nobody() throws {
         let port = try ReservedPort()
         port.lend()
-        #expect(throws: (any Error).self) { try Probe.openSession(at: .loopback(port: port.number)) }
+        let error = #expect(throws: (any Error).self) { try Probe.openSession(at: .loopback(port: port.number)) }
+        #expect(error.map { "\($0)" }?.contains("refused") == true, "\(String(describing: error))")
     }
 
     @Test("Cleanup removes the nodes that a load has left, including subtrees, and keeps those of another run")

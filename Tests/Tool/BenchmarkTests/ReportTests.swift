@@ -93,6 +93,14 @@ struct ReportTests {
         let path = folder.appending(path: "results.json").path
         try Self.results().write(to: path)
         #expect(try Results.read(path).figures.map(\.values) == Self.results().figures.map(\.values))
+        let older = """
+            {"date":"","commit":"","swift":"","figures":[],
+            "settings":{"servers":3,"observers":0,"seconds":1,"repetitions":1},
+            "machine":{"processor":"","processors":2,"memoryMB":1,"system":"","syncMicroseconds":90,
+            "pingPongMicroseconds":17}}
+            """
+        try older.write(toFile: path, atomically: true, encoding: .utf8)
+        #expect(try Results.read(path).machine.syncMicroseconds == 90)
         try "{}".write(toFile: path, atomically: true, encoding: .utf8)
         #expect(throws: LoadError.self) { try Results.read(path) }
         #expect(throws: LoadError.self) { try Results.read(path + "-missing") }

@@ -175,7 +175,7 @@ struct QuorumPacketTests {
         #expect(try decoder.next() == packet)
     }
 
-    @Test("A large quorum packet fed byte by byte, and 20,000 small packets after it, decode in linear time")
+    @Test("A large quorum packet fed byte by byte, and 20,000 small packets after it, decode correctly")
     func longRun() throws {
         var decoder = QuorumPacketDecoder()
         let large = QuorumPacket(.proposal, zxid: .zero, data: [UInt8](repeating: 1, count: 200_000))

@@ -32,7 +32,7 @@ struct DoubleBarrierTests {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
             let count = 8
-            let inside = Shared(0)
+            let (arrived, inside) = (Shared(0), Shared(0))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for member in 0..<count {
                     group.addTask {
@@ -40,7 +40,9 @@ struct DoubleBarrierTests {
                             clients[member % 2], at: live.path + "/b", count: count, breaks: breaks,
                             identity: "\(member)")
                         for round in 1...5 {
+                            arrived.change { $0 += 1 }
                             let place = try await barrier.enter()
+                            #expect(arrived.value >= round * count)
                             inside.change { $0 += 1 }
                             try await place.leave()
                             #expect(inside.value >= round * count)
@@ -88,7 +90,7 @@ struct DoubleBarrierTests {
             let client = try await live.connect()
             let barrier = DoubleBarrier(client, at: live.path, count: 3)
             let running = Shared(0)
-            let tasks = (0..<3).map { number in
+            let start = { (number: Int) in
                 Task {
                     try await barrier.together {
                         running.change { $0 += 1 }
@@ -96,6 +98,10 @@ struct DoubleBarrierTests {
                     }
                 }
             }
+            var tasks = [start(0), start(1)]
+            try await client.waitForMembers(2, of: live.path)
+            #expect(running.value == 0)
+            tasks.append(start(2))
             for (number, task) in tasks.enumerated() {
                 if number == 1 {
                     await #expect(throws: InvalidQueueItem.self) { try await task.value }

@@ -70,7 +70,7 @@ struct CacheTests {
         }
     }
 
-    @Test("A cache that is no longer referenced stops, and the server forgets its watch")
+    @Test("A cache that is no longer referenced stops, and its client gives up the watch")
     func dropped() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -79,7 +79,7 @@ struct CacheTests {
             weak var dropped: SubtreeCache?
             dropped = cache
             cache = nil
-            #expect(dropped == nil)
+            try await until { dropped == nil && client.driver.load.registered == 0 }
         }
     }
 

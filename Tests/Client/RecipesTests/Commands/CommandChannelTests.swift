@@ -85,6 +85,8 @@ struct CommandChannelTests {
                     == CommandResult("no luck", failed: true))
             _ = try await Self.waitUntilComplete(1, channel)
             #expect(try await client.data(at: path + "/effect").bytes == [1])
+            let acknowledgement = try await client.exists(channel.clientsPath + "/a")
+            #expect(try await client.exists(path + "/effect")?.czxid == acknowledgement?.mzxid)
             run.cancel()
             _ = await run.result
         }

@@ -44,11 +44,12 @@ struct InterruptedAcquireTests {
     }
 
     @Test(
-        "S7: a waiter that is cancelled at any step leaves the queue, and the waiter behind it gets its turn",
+        "S7: a waiter that is cancelled at any step leaves the queue, and does not block another waiter",
         arguments: AnyRecipe.Kind.allCases)
     func waiterCancelled(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
             let client = try await live.connect()
+            let other = try await live.connect()
             let holder = AnyRecipe(kind == .read ? .write : kind, try await live.connect(), at: live.path)
             for step in 1... {
                 let grant = try await holder.acquire()
@@ -63,9 +64,13 @@ struct InterruptedAcquireTests {
                     }
                 }
                 task.fire(attempt)
+                let next = AnyRecipe(kind, other, at: live.path)
+                let behind = Task { try await next.acquire().release() }
                 // The holder goes while the waiter is somewhere between its first and its last step.
                 await grant.release()
                 try await attempt.value
+                try await behind.value
+                await next.waitUntilClean()
                 await recipe.waitUntilClean()
                 #expect(try await holder.contenders().isEmpty, "cancelled at step \(step)")
                 guard trigger.hasFired else { break }

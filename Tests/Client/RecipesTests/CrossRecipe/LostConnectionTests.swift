@@ -71,11 +71,15 @@ struct LostConnectionTests {
                 }) { try await waiter.acquire() }
             }
             try await armed.wait()
+            let places = try await holder.contenders().map(\.path)
             for _ in 0..<3 {
                 relay.drop()
                 // The answer comes over the next connection.
                 try await until { (try? await client.sync()) != nil }
             }
+            let kept = try await holder.contenders().map(\.path)
+            // A semaphore's waiter moves from one node to another while it waits.
+            #expect(places.allSatisfy(kept.contains) || kind == .semaphore || kind == .sharedLimit)
             await grant.release()
             let next = try await waiting.value
             #expect(next.token > grant.token || kind != .firstCome)

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Singleton services", .onServer, .live)
 struct SingletonTests {
-    @Test("A singleton runs in one process at a time, and restarts after a lost term or an error until it returns")
+    @Test("A singleton restarts with a higher token after a lost term or an error until it returns")
     func singleton() async throws {
         try await Live.run { live in
             struct Failure: Error {}

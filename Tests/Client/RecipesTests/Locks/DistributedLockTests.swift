@@ -151,6 +151,12 @@ struct DistributedLockTests {
             await (try await DistributedLock(client, at: live.path + "/s", order: .firstCome).acquire()).release()
             #expect(try await client.exists(live.path + "/s")?.ephemeralOwner == SessionID.none)
         }
+        try await SweepingServer.run { server in
+            try await DistributedLock(server.client, at: "/s", order: .firstCome).withLock { _ in }
+            try await DistributedLock(server.client, at: "/x/y").withLock { _ in }
+            try await server.untilGone("/x")
+            #expect(try await server.client.exists("/s") != nil)
+        }
     }
 
     @Test("Acquiring a lock at an invalid path throws instead of trapping")

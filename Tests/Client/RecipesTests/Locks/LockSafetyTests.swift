@@ -164,7 +164,7 @@ struct LockSafetyTests {
         }
     }
 
-    @Test("S8: a release wakes only the next waiter, and waiters get the lock in order of arrival")
+    @Test("S8: waiters get the lock in order of arrival")
     func wakeUps() async throws {
         try await Live.run { live in
             let client = try await live.connect()

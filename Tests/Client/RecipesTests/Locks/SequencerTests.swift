@@ -11,11 +11,12 @@ import Testing
 struct SequencerTests {
     @Test(
         "A sequencer passed as text is valid during its hold and never afterwards, even if the lock is taken again",
-        arguments: AnyRecipe.Kind.allCases)
+        arguments: AnyRecipe.Kind.allCases.filter { $0 != .election && $0 != .simpleElection })
     func sequencer(_ kind: AnyRecipe.Kind) async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            guard let grant = try await AnyRecipe(kind, client, at: live.path).acquire() as? LockGrant else { return }
+            let acquired = try await AnyRecipe(kind, client, at: live.path).acquire()
+            let grant = try #require(acquired as? LockGrant)
             let text = grant.sequencer.description
             let sequencer = try #require(Sequencer(text))
             #expect(sequencer == grant.sequencer)

@@ -41,6 +41,8 @@ struct ProgressLedgerTests {
             let report = ProgressReport(done: done, total: 1_000)
             summary = ledger.take(Self.change(changed: [try Self.worker("a", report, at: step * 1_000)]))
             if step == 10 { #expect(summary.workers[0].rate == 10) }
+            if step == 16 { #expect(summary.rate < 20) }
+            if step == 17 { #expect(summary.rate == 20) }
         }
         #expect(summary.rate == 20 && summary.remaining == .seconds(35))
     }

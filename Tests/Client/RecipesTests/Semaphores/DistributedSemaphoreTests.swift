@@ -171,7 +171,7 @@ struct DistributedSemaphoreTests {
         }
     }
 
-    @Test("A released lease wakes only the first waiter, and waiters get leases in order of arrival")
+    @Test("Waiters get the leases of a semaphore in order of arrival")
     func order() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -1,7 +1,8 @@
-import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 import Testing
+
+@testable import ConclaveConsensus
 
 /// The handshakes and votes on election connections, including malformed input and the limits on connections.
 struct ElectionLinkBytesTests: LinksConversation {
@@ -140,6 +141,8 @@ struct ElectionLinkBytesTests: LinksConversation {
             for action in links.takeActions() {
                 if case .dial(let id, _) = action { links.dialFailed(id, reason: "refused", now: now) }
             }
+            #expect(links.halfOpen.count <= ElectionLinks.maximumHalfOpen)
+            #expect(links.open.count <= ElectionLinks.maximumUnlistedPeers + links.configuration.members.count)
         }
     }
 }

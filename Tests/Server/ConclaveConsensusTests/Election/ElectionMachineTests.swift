@@ -64,7 +64,7 @@ struct ElectionMachineTests: ElectionConversation {
     mutating func sameRoundBetter() {
         start(zxid: 7, round: 5)
         hear(.looking, leader: 2, zxid: 8, round: 5, from: 2)
-        #expect(machine.takeActions().count == 4)
+        #expect(machine.takeActions() == [1, 2, 3, 5].map { message(.looking, leader: 2, zxid: 8, round: 5).to($0) })
     }
 
     @Test("The sender of a worse vote in the same round is sent the current vote, but only once")

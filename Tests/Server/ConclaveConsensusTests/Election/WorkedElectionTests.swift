@@ -186,8 +186,8 @@ struct WorkedElectionTests {
         table.start(4, zxid: 9)
         table.silent = []
         table.look(4, zxid: 9, epoch: 0)
-        table.kill(4)
         table.deliver()
+        table.kill(4)
         table.start(3)
         table.wait(1_000)
         #expect([1, 2, 3].allSatisfy { table.leader(of: $0) == 3 })

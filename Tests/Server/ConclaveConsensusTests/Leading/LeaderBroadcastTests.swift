@@ -51,6 +51,8 @@ struct LeaderBroadcastTests {
         leader.ackEpoch(four, current: 0, last: .zero)
         leader.ackEpoch(two, current: 0, last: .zero)
         leader.ack(four, zxid(1, 0))
+        let three = leader.join(3, observer: true)
+        leader.ack(three, zxid(1, 0))
         #expect(leader.machine.phase == .awaitingAcks)
         leader.ack(two, zxid(1, 0))
         #expect(leader.machine.phase == .leading)
@@ -58,6 +60,7 @@ struct LeaderBroadcastTests {
         leader.propose()
         leader.synced(zxid(1, 1))
         leader.ack(four, zxid(1, 1))
+        leader.ack(three, zxid(1, 1))
         #expect(leader.actions() == [])
     }
 

@@ -200,18 +200,17 @@ struct LeaderSynchronisationTests {
     @Test("A leader keeps a learner whose queue is at the byte limit and disconnects it one byte beyond")
     func queueLimit() throws {
         let size = proposal(3, 1).body.count + 20
-        var limit = 0
+        // NEWLEADER and ten proposals.
+        let limit = 20 + (try ensemble(voters: [1, 2, 3], observers: [4, 5, 6])).text.utf8.count + 10 * size
         for surplus in [0, 1] {
             var leader = try leader {
                 $0.snapshotSizeFactor = -1
-                if surplus == 1 { $0.learnerQueueBytes = limit - 1 }
+                $0.learnerQueueBytes = limit - surplus
             }
             let three = leader.join(3, current: 2, last: zxid(2, 1))
             leader.perform { $0.snapshotReady(three, zxid: zxid(3, 0), now: $1) }
             _ = leader.actions()
             leader.propose(count: 10)
-            // NEWLEADER and ten proposals.
-            limit = 20 + (try ensemble(voters: [1, 2, 3], observers: [4, 5, 6])).text.utf8.count + 10 * size
             #expect(
                 leader.actions() == (surplus == 0 ? [] : [.close(three, .queueLimit(limit - 1))]))
         }

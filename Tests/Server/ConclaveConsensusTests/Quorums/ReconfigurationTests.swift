@@ -179,7 +179,7 @@ struct ReconfigurationTests {
         }
     }
 
-    @Test("A reconfiguration with an oversized text or too many servers is refused quickly")
+    @Test("A reconfiguration with an oversized text or too many servers is refused")
     func hostile() throws {
         let long = String(repeating: "9,", count: 300_000)
         #expect(try refusal(three, Reconfiguration(leaving: long))?.code == .badArguments)

@@ -126,7 +126,7 @@ import Testing
         return judge(change ? [committed(1, cxid: 1, session: 8)] : [], script, other)
     }
 
-    @Test("The history checker requires a watch to fire once, only for a change, and before the client sees the change")
+    @Test("The history checker requires a watch to fire only for a change, and before the client sees the change")
     func watches() {
         #expect(watched(firedAt: 10, readAt: 20) == nil)
         #expect(watched(firedAt: nil, readAt: nil) == nil)

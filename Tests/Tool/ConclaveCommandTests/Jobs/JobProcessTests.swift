@@ -36,7 +36,10 @@ struct JobProcessTests {
 
     @Test("Stopping a job terminates every process that its command has started, and waits for all of them")
     func group() async throws {
-        let job = try await start(["sh", "-c", "sleep 60 & timeout 60 sleep 60 & wait"])
+        let started = StartMark()
+        defer { started.remove() }
+        let job = try await start(["sh", "-c", "sleep 60 & timeout 60 sleep 60 & " + started.command + "wait"])
+        try await started.wait()
         let ending = await job.stop(grace: .seconds(60))
         #expect(ending == .signalled(15), "\(ending)")
         #expect(job.programs.isEmpty)

@@ -170,6 +170,7 @@ struct ShellEndToEndTests {
             _ = await shell.run("get -w /a")
             _ = await shell.run("set /a y")
             #expect(await shell.report() == event("NodeDataChanged", "/a"))
+            _ = await shell.run("set /a z")
             _ = await shell.run("ls -w /a")
             _ = await shell.run("create /a/b")
             #expect(await shell.report() == event("NodeChildrenChanged", "/a"))

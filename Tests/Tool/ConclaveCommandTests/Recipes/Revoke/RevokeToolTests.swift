@@ -38,6 +38,14 @@ struct RevokeToolTests {
                 let result = await running.value
                 #expect(result.status == 6)
                 #expect(result.errors.contains("\(words[1]) is requested by another client; stopping sh"))
+                let (second, free) = (StartMark(), StartMark())
+                defer { for mark in [second, free] { mark.remove() } }
+                let waiting = second.command + "until test -e '\(free.path)'; do sleep 0.01; done; exit 7"
+                let kept = Task { await tool.run(words + ["--", "sh", "-c", waiting]) }
+                try await second.wait()
+                #expect(await other.run("revoke", words[1]).status == 0)
+                free.set()
+                #expect(await kept.value.status == 7)
                 let nobody = await other.run("revoke", words[1])
                 #expect(nobody == .init(status: 1, output: "", errors: "conclave revoke: nobody holds \(words[1])\n"))
             }

@@ -5,9 +5,9 @@ import ConclaveWire
 /// Removes the nodes that a load has left on a server that keeps running afterwards.
 package struct Clearing {
     private static let inFlight = 512
-    private let lane: Lane
+    private let lane: LoadConnection
 
-    package init(_ address: SocketAddress) throws { lane = try Lane(index: 0, to: address) }
+    package init(_ address: SocketAddress) throws { lane = try LoadConnection(index: 0, to: address) }
 
     /// Removes all nodes that the raw loads create.
     package func clearLoads() throws { try remove(LoadTree.root) }

@@ -21,7 +21,7 @@ extension Engine {
         var inFlight = 0
         // The connection on which the next request goes out, and the connections that have output to flush.
         var turn = 0
-        var touched: [Lane] = []
+        var touched: [LoadConnection] = []
         while schedule.isOpen || inFlight > 0 {
             guard now < deadline else {
                 run.failures.record(

@@ -35,7 +35,7 @@ package struct Engine: Sendable {
     }
 
     func run(_ workload: inout some Workload) throws -> Measurement {
-        let preparing = try Lane(index: -1, to: address, tls: tls, isRedis: isRedis)
+        let preparing = try LoadConnection(index: -1, to: address, tls: tls, isRedis: isRedis)
         try workload.prepare(preparing)
         var run = try LoadRun(self, connections: workload.connections)
         defer { run.close() }
@@ -51,8 +51,8 @@ package struct Engine: Sendable {
     package func awaitWrites<R>(_ count: Int, after start: () throws -> R) throws -> R {
         func perform(_ workload: some Workload) throws -> R {
             var workload = workload
-            try workload.prepare(try Lane(index: -1, to: address, tls: tls, isRedis: isRedis))
-            let lane = try Lane(index: 0, to: address, tls: tls, isRedis: isRedis)
+            try workload.prepare(try LoadConnection(index: -1, to: address, tls: tls, isRedis: isRedis))
+            let lane = try LoadConnection(index: 0, to: address, tls: tls, isRedis: isRedis)
             try lane.waitInReceive()
             func write() throws {
                 workload.send(on: lane, at: 0)
@@ -99,7 +99,7 @@ package struct Engine: Sendable {
     }
 
     private func awaitedLoop(
-        _ lane: Lane, _ begin: Int64, _ end: Int64, _ workload: inout some Workload, _ run: inout LoadRun
+        _ lane: LoadConnection, _ begin: Int64, _ end: Int64, _ workload: inout some Workload, _ run: inout LoadRun
     ) throws {
         try lane.waitInReceive()
         var now = SystemClock.now().nanoseconds
@@ -116,7 +116,7 @@ package struct Engine: Sendable {
 
 /// One run of the engine: its connections, and what was counted so far.
 struct LoadRun: ~Copyable {
-    let lanes: [Lane]
+    let lanes: [LoadConnection]
     var poller: SystemPoller
     /// Requests that were sent before this time do not count.
     private(set) var countsFrom = Int64.max
@@ -145,7 +145,7 @@ struct LoadRun: ~Copyable {
     init(_ engine: Engine, connections: Int) throws {
         _ = ProcessStatistics.raiseDescriptorLimit()
         let lanes = try (0..<connections).map {
-            try Lane(index: $0, to: engine.address, tls: engine.tls, isRedis: engine.isRedis)
+            try LoadConnection(index: $0, to: engine.address, tls: engine.tls, isRedis: engine.isRedis)
         }
         var poller = try SystemPoller()
         do {
@@ -160,7 +160,7 @@ struct LoadRun: ~Copyable {
     }
 
     /// Debian's Swift 6.2 crashes if a throwing initialiser of this noncopyable type sets the properties itself.
-    private init(lanes: [Lane], poller: consuming SystemPoller, server: ServerProcess?) {
+    private init(lanes: [LoadConnection], poller: consuming SystemPoller, server: ServerProcess?) {
         self.lanes = lanes
         self.poller = poller
         self.server = server
@@ -183,12 +183,12 @@ struct LoadRun: ~Copyable {
 
     mutating func end(at now: Int64) { ended = Moment(now, server) }
 
-    func lane(of event: Int) -> Lane { lanes[Int(poller.event(at: event).key)] }
+    func lane(of event: Int) -> LoadConnection { lanes[Int(poller.event(at: event).key)] }
 
     /// Handles the replies that have arrived on a connection. `now` is evaluated only after they have been read.
     /// - Returns: how many requests were answered.
     mutating func receive(
-        on lane: Lane, now: @autoclosure () -> Int64, _ workload: inout some Workload
+        on lane: LoadConnection, now: @autoclosure () -> Int64, _ workload: inout some Workload
     ) throws -> Int {
         var answered = 0
         try lane.receive { payload in
@@ -205,7 +205,7 @@ struct LoadRun: ~Copyable {
         return answered
     }
 
-    mutating func flush(_ lane: Lane) throws {
+    mutating func flush(_ lane: LoadConnection) throws {
         let before = lane.interest
         try lane.flush()
         if lane.interest != before {

@@ -10,9 +10,9 @@ struct FanOut {
 
     func run() throws -> Measurement {
         _ = ProcessStatistics.raiseDescriptorLimit()
-        let writer = try Lane(index: -1, to: engine.address)
+        let writer = try LoadConnection(index: -1, to: engine.address)
         let path = try LoadTree.nodes("fanout", 1, writer)[0]
-        let lanes = try (0..<watchers).map { try Lane(index: $0, to: engine.address) }
+        let lanes = try (0..<watchers).map { try LoadConnection(index: $0, to: engine.address) }
         var poller = try SystemPoller()
         defer { poller.close() }
         for lane in lanes {
@@ -58,7 +58,7 @@ struct FanOut {
     }
 
     /// Waits until every lane has got one event, or one reply.
-    private func collect(_ lanes: [Lane], _ poller: inout SystemPoller, events: Bool) throws {
+    private func collect(_ lanes: [LoadConnection], _ poller: inout SystemPoller, events: Bool) throws {
         var missing = lanes.count
         while missing > 0 {
             guard try poller.hasEvents(withinMilliseconds: 30_000) else {

@@ -18,7 +18,7 @@ package struct Fill {
     private static let inFlight = 512
 
     package func run() throws -> Measurement {
-        let lane = try Lane(index: 0, to: engine.address)
+        let lane = try LoadConnection(index: 0, to: engine.address)
         try LoadTree.ensure(folder, lane)
         var poller = try SystemPoller()
         defer { poller.close() }

@@ -22,7 +22,7 @@ struct RedisWorkload: Workload {
         self.depth = depth
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         func call(_ command: [UInt8]) throws -> [UInt8] {
             lane.queueAsIs(command, at: 0)
             try lane.sendWaiting()
@@ -47,12 +47,12 @@ struct RedisWorkload: Workload {
         }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queueAsIs(commands[lane.index][turns[lane.index] % commands[lane.index].count], at: now)
         turns[lane.index] += 1
     }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         switch (kind, payload[0]) {
         case (.get, UInt8(ascii: "$")) where payload.count == 108: return true
         case (.set, UInt8(ascii: "+")): return true

@@ -56,7 +56,7 @@ package struct FirstWrite {
             do {
                 // Apache's server sometimes never reads a connection that was made while it was starting, so give up
                 // soon and try another.
-                let lane = try Lane(index: 0, to: address, patienceMilliseconds: 500)
+                let lane = try LoadConnection(index: 0, to: address, patienceMilliseconds: 500)
                 try LoadTree.ensure("/conclave-load-first-write", lane)
                 try lane.call(.delete(path: NodePath("/conclave-load-first-write"), version: -1))
                 return
@@ -72,7 +72,7 @@ package struct FirstWrite {
 package enum Probe {
     /// Opens a session and closes it again.
     package static func openSession(at address: SocketAddress) throws {
-        let lane = try Lane(index: 0, to: address, patienceMilliseconds: 10_000)
+        let lane = try LoadConnection(index: 0, to: address, patienceMilliseconds: 10_000)
         try lane.call(.closeSession)
     }
 }

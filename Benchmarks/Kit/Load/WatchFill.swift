@@ -8,7 +8,7 @@ package final class WatchFill {
     private static let nodes = 1_000
     private let engine: Engine
     private let perSession: Int
-    private var sessions: [Lane] = []
+    private var sessions: [LoadConnection] = []
 
     package init(engine: Engine, perSession: Int) {
         self.engine = engine
@@ -16,10 +16,10 @@ package final class WatchFill {
     }
 
     package func run(_ count: Int) throws {
-        let paths = try LoadTree.nodes("watched", Self.nodes, try Lane(index: 0, to: engine.address))
+        let paths = try LoadTree.nodes("watched", Self.nodes, try LoadConnection(index: 0, to: engine.address))
         var left = count
         while left > 0 {
-            let lane = try Lane(index: sessions.count, to: engine.address)
+            let lane = try LoadConnection(index: sessions.count, to: engine.address)
             sessions.append(lane)
             let wanted = min(perSession, left)
             for start in stride(from: 0, to: wanted, by: Self.inFlight) {

@@ -8,15 +8,15 @@ protocol Workload: Sendable {
     var connections: Int { get }
     var depth: Int { get }
     /// Creates the nodes that the workload needs. It runs before the measurement, on a separate lane.
-    mutating func prepare(_ lane: Lane) throws
+    mutating func prepare(_ lane: LoadConnection) throws
     /// Queues the next request of a lane, exactly one.
-    mutating func send(on lane: Lane, at now: Int64)
+    mutating func send(on lane: LoadConnection, at now: Int64)
     /// Handles a reply. Returns whether it counts as one operation, and throws if the operation failed.
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool
 }
 
 extension Workload {
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         let header = ReplyFields(payload)
         guard header.error == 0 else { throw LoadError("\(Self.name): error \(header.error)") }
         return true
@@ -27,13 +27,13 @@ extension Workload {
 enum LoadTree {
     static let root = "/conclave-load"
 
-    static func ensure(_ path: String, _ lane: Lane, data: [UInt8] = []) throws {
+    static func ensure(_ path: String, _ lane: LoadConnection, data: [UInt8] = []) throws {
         let (error, _) = try lane.call(Frames.create(path, data))
         guard error == 0 || error == -110 else { throw LoadError("create \(path): error \(error)") }
     }
 
     /// Creates the root and `count` nodes below `name`, and returns the paths of those nodes.
-    static func nodes(_ name: String, _ count: Int, _ lane: Lane, bytes: Int = 100) throws -> [String] {
+    static func nodes(_ name: String, _ count: Int, _ lane: LoadConnection, bytes: Int = 100) throws -> [String] {
         try ensure(root, lane)
         try ensure("\(root)/\(name)", lane)
         return try (0..<count).map { number in

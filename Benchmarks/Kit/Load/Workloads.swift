@@ -17,11 +17,11 @@ struct GetWorkload: Workload {
         self.bytes = bytes
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         frames = try LoadTree.nodes("get-\(bytes)", 64, lane, bytes: bytes).map { Frames.make(Frames.get($0)) }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(frames[turn & 63], at: now)
         turn &+= 1
     }
@@ -29,7 +29,7 @@ struct GetWorkload: Workload {
     /// The size of a reply: header, length of the data, data and stat.
     private var replyBytes: Int { 16 + 4 + bytes + 68 }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         guard ReplyFields(payload).error == 0, payload.count == replyBytes else {
             throw LoadError("get: error \(ReplyFields(payload).error), \(payload.count) bytes")
         }
@@ -45,15 +45,15 @@ struct LatestWorkload: Workload {
     private var reads = GetWorkload(connections: 1, depth: 1)
     private let sync = Frames.make(.sync(path: .root))
 
-    mutating func prepare(_ lane: Lane) throws { try reads.prepare(lane) }
+    mutating func prepare(_ lane: LoadConnection) throws { try reads.prepare(lane) }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         guard lane.inFlight == 0 else { return }
         lane.queue(sync, at: now)
         reads.send(on: lane, at: now)
     }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         if lane.inFlight == 1, ReplyFields(payload).error == 0 { return false }
         return try reads.received(payload, on: lane)
     }
@@ -79,7 +79,7 @@ struct LockWorkload: Workload {
         return (0..<count).map { "\(LoadTree.root)/\(run)-\($0)" }
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         try LoadTree.ensure(LoadTree.root, lane)
         frames = Self.paths(connections).map {
             (
@@ -89,12 +89,12 @@ struct LockWorkload: Workload {
         }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(holds[lane.index] ? frames[lane.index].release : frames[lane.index].take, at: now)
         holds[lane.index].toggle()
     }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         guard ReplyFields(payload).error == 0 else { throw LoadError("claim: error \(ReplyFields(payload).error)") }
         return !holds[lane.index]
     }
@@ -115,11 +115,11 @@ struct SetWorkload: Workload {
         self.bytes = bytes
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         frames = try LoadTree.nodes("set", 64, lane).map { Frames.make(Frames.set($0, Frames.value(bytes))) }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(frames[turn & 63], at: now)
         turn &+= 1
     }
@@ -137,7 +137,7 @@ struct CreateWorkload: Workload {
         self.depth = depth
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         try LoadTree.ensure(LoadTree.root, lane)
         // Use a new folder for every run, so that no name is already taken.
         let (error, body) = try lane.call(Frames.create("\(LoadTree.root)/create-", [], .persistentSequential))
@@ -147,7 +147,7 @@ struct CreateWorkload: Workload {
         maker = NodeMaker(prefix: folder + "/", data: Frames.value())
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(at: now) { maker.append(to: &$0) }
     }
 }
@@ -195,13 +195,13 @@ struct MixedWorkload: Workload {
         self.readPercent = readPercent
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         let paths = try LoadTree.nodes("mixed", 64, lane)
         reads = paths.map { Frames.make(Frames.get($0)) }
         writes = paths.map { Frames.make(Frames.set($0, Frames.value())) }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         // 37 and 100 have no common divisor: the writes are spread evenly.
         let isRead = (turn &* 37) % 100 < readPercent
         lane.queue(isRead ? reads[turn & 63] : writes[turn & 63], at: now)
@@ -224,13 +224,13 @@ struct EphemeralWorkload: Workload {
         made = Array(repeating: [], count: connections)
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         try LoadTree.ensure(LoadTree.root, lane)
         try LoadTree.ensure("\(LoadTree.root)/ephemeral", lane)
         create = Frames.make(Frames.create("\(LoadTree.root)/ephemeral/e-", Frames.value(), .ephemeralSequential))
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         guard let path = made[lane.index].popLast() else {
             lane.queue(create, at: now)
             return
@@ -242,7 +242,7 @@ struct EphemeralWorkload: Workload {
         }
     }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         let header = ReplyFields(payload)
         guard header.error == 0 else { throw LoadError("ephemeral: error \(header.error)") }
         // The reply to a create carries a path, whereas the reply to a delete has no body.
@@ -263,14 +263,14 @@ struct ChildrenWorkload: Workload {
         self.depth = depth
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         _ = try LoadTree.nodes("children", 1000, lane)
         frame = Frames.make(.getChildren2(path: NodePath("\(LoadTree.root)/children"), watch: false))
     }
 
-    mutating func send(on lane: Lane, at now: Int64) { lane.queue(frame, at: now) }
+    mutating func send(on lane: LoadConnection, at now: Int64) { lane.queue(frame, at: now) }
 
-    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: Lane) throws(LoadError) -> Bool {
+    mutating func received(_ payload: UnsafeRawBufferPointer, on lane: LoadConnection) throws(LoadError) -> Bool {
         // Every name has at least a length and two characters; the Stat follows.
         guard ReplyFields(payload).error == 0, payload.count > 16 + 4 + 1000 * 6 + 68 else {
             throw LoadError("children: error \(ReplyFields(payload).error), \(payload.count) bytes")
@@ -292,14 +292,14 @@ struct MultiWorkload: Workload {
         self.depth = depth
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         let paths = try LoadTree.nodes("multi", 160, lane)
         frames = (0..<16).map { number in
             Frames.make(.multi(paths[(number * 10)..<(number * 10 + 10)].map { Frames.set($0, Frames.value()) }))
         }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(frames[turn & 15], at: now)
         turn &+= 1
     }
@@ -318,13 +318,13 @@ struct ExistsWorkload: Workload {
         self.depth = depth
     }
 
-    mutating func prepare(_ lane: Lane) throws {
+    mutating func prepare(_ lane: LoadConnection) throws {
         frames = try LoadTree.nodes("exists", 64, lane).map {
             Frames.make(.exists(path: NodePath($0), watch: false))
         }
     }
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(frames[turn & 63], at: now)
         turn &+= 1
     }
@@ -339,7 +339,7 @@ struct PingWorkload: Workload {
 
     init(connections: Int) { self.connections = connections }
 
-    func prepare(_ lane: Lane) {}
+    func prepare(_ lane: LoadConnection) {}
 
-    mutating func send(on lane: Lane, at now: Int64) { lane.queueAsIs(frame, at: now) }
+    mutating func send(on lane: LoadConnection, at now: Int64) { lane.queueAsIs(frame, at: now) }
 }

@@ -67,8 +67,8 @@ package struct RecipeClient: SimulatedClient {
         var journal = program.journal
         guard program.scenario.isEmbedded else { return journal }
         for hold in journal.holds.indices {
-            guard let last = journal.holds[hold].beliefs.indices.last else { continue }
-            journal.holds[hold].beliefs[last].until = min(journal.holds[hold].beliefs[last].until, time)
+            guard let last = journal.holds[hold].validIntervals.indices.last else { continue }
+            journal.holds[hold].validIntervals[last].until = min(journal.holds[hold].validIntervals[last].until, time)
         }
         return journal
     }

@@ -143,7 +143,7 @@ extension Scenario {
         var isRanked: Bool { family == .priorityQueue || family == .delayQueue }
 
         /// The item in a node of a queue.
-        func payload(of life: RecipeHistory.Life) -> [UInt8] {
+        func payload(of life: RecipeHistory.NodeLifetime) -> [UInt8] {
             isRanked ? CuratorEnvelope.open(life.value)?.first ?? [] : life.value
         }
 

@@ -8,7 +8,7 @@ import Recipes
 /// Times are true times in nanoseconds, which no process knows.
 package struct RecipeJournal: Sendable {
     /// An interval in which a client may act as the holder.
-    struct Belief: Sendable {
+    struct ValidInterval: Sendable {
         var from: Int64
         var until: Int64
     }
@@ -27,7 +27,7 @@ package struct RecipeJournal: Sendable {
         let seenAt: Zxid
         let grantedAt: Int64
         let moment: UInt64
-        var beliefs: [Belief] = []
+        var validIntervals: [ValidInterval] = []
         /// One entry for each time that the end of the hold was reported.
         var endings: [(ending: Ending, moment: UInt64)] = []
     }
@@ -52,7 +52,7 @@ package struct RecipeJournal: Sendable {
     }
 
     /// A list of members that a follower of a group received.
-    struct Picture: Sendable {
+    struct GroupView: Sendable {
         let path: String
         let session: SessionID
         let members: [GroupMember]
@@ -181,7 +181,7 @@ package struct RecipeJournal: Sendable {
     var takes: [Take] = []
     var passages: [Passage] = []
     var additions: [Addition] = []
-    var pictures: [Picture] = []
+    var pictures: [GroupView] = []
     var publications: [Publication] = []
     var sightings: [Sighting] = []
     var cacheEvents: [CacheEvent] = []
@@ -194,7 +194,7 @@ package struct RecipeJournal: Sendable {
     /// How often the client has asked a schedule for a run.
     var runRequests = 0
     /// The zxid of the client's final sync, which it makes after its workload has ended.
-    var lastLook: Zxid?
+    var finalSyncZxid: Zxid?
     var holds: [Hold] = []
     var uses: [Use] = []
     var attempts = 0

@@ -17,9 +17,9 @@ private struct HalfMissing: Workload {
     private let missing = Frames.make(.exists(path: "/missing", watch: false))
     private var turn = 0
 
-    mutating func prepare(_ lane: Lane) {}
+    mutating func prepare(_ lane: LoadConnection) {}
 
-    mutating func send(on lane: Lane, at now: Int64) {
+    mutating func send(on lane: LoadConnection, at now: Int64) {
         lane.queue(turn % 4 == 3 ? missing : found, at: now)
         turn += 1
     }
@@ -142,7 +142,7 @@ struct EngineTests {
         let left = try await withServer { address in
             var workload = SetWorkload(connections: 1, depth: 1)
             _ = try engine(address, milliseconds: 20).run(&workload)
-            let lane = try Lane(index: 0, to: address)
+            let lane = try LoadConnection(index: 0, to: address)
             try LoadTree.ensure("/conclave-bench-7-lock", lane)
             try LoadTree.ensure("/conclave-bench-7-lock/a", lane)
             try LoadTree.ensure("/conclave-bench-8-lock", lane)
@@ -166,7 +166,7 @@ struct EngineTests {
         let text = (["dataDir=\(folder.path)", "secureClientPort=0"] + keys.lines).joined(separator: "\n")
         let server = try await ZooKeeperServer.start(ServerConfiguration.parse(text: text, file: "").configuration)
         #expect(throws: Never.self) {
-            let lane = try Lane(index: 0, to: .loopback(port: UInt16(server.port)), tls: keys.context)
+            let lane = try LoadConnection(index: 0, to: .loopback(port: UInt16(server.port)), tls: keys.context)
             try lane.call(.setData(path: "/", data: [UInt8](repeating: 1, count: 200_000), version: -1))
             let count = try lane.call(.getData(path: "/", watch: false)).body.count
             #expect(count == 4 + 200_000 + 68)

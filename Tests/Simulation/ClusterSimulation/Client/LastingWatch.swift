@@ -12,7 +12,7 @@ package struct LastingWatch: Sendable {
         var moment: UInt64
     }
 
-    package struct Spell: Sendable {
+    package struct WatchPeriod: Sendable {
         /// Every change after this zxid must be reported.
         var armedAt: Zxid
         var armedMoment: UInt64
@@ -23,7 +23,7 @@ package struct LastingWatch: Sendable {
     let path: String
     let isRecursive: Bool
     let session: SessionID
-    var spells: [Spell] = []
+    var watchPeriods: [WatchPeriod] = []
 
     /// Whether the watch should report the event. A recursive watch covers the nodes at and below its path. A
     /// persistent watch covers its node and that node's list of children.

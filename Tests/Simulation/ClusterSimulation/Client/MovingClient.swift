@@ -47,7 +47,7 @@ package struct MovingClient: SimulatedClient {
         nextDeadline = world.now
     }
 
-    package static func judge(_ testimony: Testimony<Self>) -> Verdict {
+    package static func judge(_ testimony: RunEvidence<Self>) -> Verdict {
         Verdict(tallies: ["moves with writes in flight": testimony.witnesses.reduce(0) { $0 + $1.journal }])
     }
 

@@ -32,7 +32,7 @@ extension WorkloadClient {
         guard let request = arming.removeValue(forKey: id) else { return false }
         guard let cxid = request.cxid, case .reply = outcome, let zxid = removeAnswer(cxid) else { return true }
         var watch = LastingWatch(path: request.path, isRecursive: request.isRecursive, session: session)
-        watch.spells.append(.init(armedAt: zxid, armedMoment: world.moment()))
+        watch.watchPeriods.append(.init(armedAt: zxid, armedMoment: world.moment()))
         lasting[request.watcher] = LivingWatch(index: lastingWatches.count, isArmed: true)
         lastingWatches.append(watch)
         return true
@@ -59,7 +59,7 @@ extension WorkloadClient {
             for watcher in lasting.keys.sorted() {
                 guard let watch = lasting[watcher], !watch.isArmed else { continue }
                 lasting[watcher]?.isArmed = true
-                lastingWatches[watch.index].spells.append(.init(armedAt: header.zxid, armedMoment: moment))
+                lastingWatches[watch.index].watchPeriods.append(.init(armedAt: header.zxid, armedMoment: moment))
             }
         default: break
         }
@@ -72,11 +72,11 @@ extension WorkloadClient {
             lasting[watcher]?.early -= 1
             return true
         }
-        guard let last = lastingWatches[watch.index].spells.indices.last, watch.isArmed else {
+        guard let last = lastingWatches[watch.index].watchPeriods.indices.last, watch.isArmed else {
             world.fail("no event without a watch", "\(event)")
             return true
         }
-        lastingWatches[watch.index].spells[last].heard.append(.init(event: event, moment: world.moment()))
+        lastingWatches[watch.index].watchPeriods[last].heard.append(.init(event: event, moment: world.moment()))
         return true
     }
 
@@ -88,12 +88,12 @@ extension WorkloadClient {
             guard let watch = lasting[watcher] else { continue }
             lasting[watcher]?.isArmed = false
             lasting[watcher]?.early = 0
-            guard watch.isArmed, let last = lastingWatches[watch.index].spells.indices.last else { continue }
-            lastingWatches[watch.index].spells[last].endedMoment = moment
+            guard watch.isArmed, let last = lastingWatches[watch.index].watchPeriods.indices.last else { continue }
+            lastingWatches[watch.index].watchPeriods[last].endedMoment = moment
         }
     }
 
-    package static func judge(_ testimony: Testimony<Self>) -> Verdict {
+    package static func judge(_ testimony: RunEvidence<Self>) -> Verdict {
         var judge = LastingWatchJudge(
             testimony.committed, testimony.witnesses.map { (record: $0.record, watches: $0.journal.watches) })
         let broken = judge.judge()

@@ -107,7 +107,7 @@ extension WorkloadClient {
         }
         let wire = wire(request, watches: watches)
         guard let id = try? machine.submit(wire, watching: interest, now: world.now) else { return nil }
-        asked[id] = Asked(request: request, watch: watch, watcher: interest?.watcher, sent: nil)
+        asked[id] = PendingRequest(request: request, watch: watch, watcher: interest?.watcher, sent: nil)
         unsent.append(id)
         act(&world)
         return asked[id]?.sent?.operation
@@ -243,7 +243,7 @@ extension WorkloadClient {
     }
 
     private mutating func armed(
-        _ key: TreeWatchKey, _ watcher: WatcherID, _ request: Asked, _ response: TreeResponse, _ zxid: Zxid,
+        _ key: TreeWatchKey, _ watcher: WatcherID, _ request: PendingRequest, _ response: TreeResponse, _ zxid: Zxid,
         _ world: inout World
     ) {
         var isExistence = false

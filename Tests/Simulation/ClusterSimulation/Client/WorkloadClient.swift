@@ -28,7 +28,7 @@ package struct WorkloadClient: SimulatedClient {
     enum Ending: Sendable { case not, asked, wrote(Int), reading(Int), finished }
 
     /// A request that has been submitted to the session machine.
-    struct Asked: Sendable {
+    struct PendingRequest: Sendable {
         var request: TreeRequest
         var watch: TreeWatchKey?
         var watcher: WatcherID?
@@ -42,7 +42,7 @@ package struct WorkloadClient: SimulatedClient {
     let paceMilliseconds: Int64
     let depthLimit: Int
     let options: SessionOptions
-    let stretch: Stretch?
+    let stretch: RequestPadding?
     var refusals = 0
     package internal(set) var record = Record()
     package internal(set) var answeredWrites = 0
@@ -68,13 +68,13 @@ package struct WorkloadClient: SimulatedClient {
     var host = 0
     /// Decodes the incoming bytes a second time, to learn the zxids of answers.
     var replies = FrameDecoder()
-    var isGreeted = false
+    var sawConnectResponse = false
     /// Whether the next outgoing frame is the connect request. The client decodes its own output to learn the numbers
     /// of requests.
     var isFirstFrame = true
     var answers: [(cxid: Int32, zxid: Zxid)] = []
 
-    var asked: [RequestID: Asked] = [:]
+    var asked: [RequestID: PendingRequest] = [:]
     /// The requests that have not been sent yet, in order.
     var unsent = RingBuffer<RequestID>()
     var watching: [WatcherID: (record: Int, key: TreeWatchKey, isExistence: Bool)] = [:]
@@ -108,7 +108,7 @@ package struct WorkloadClient: SimulatedClient {
         options.connectTimeoutMilliseconds = 10_000
         if hasPhysics { options = SessionOptions() }
         options.recordsEvents = hasPhysics
-        stretch = setup.triesLimits ? Stretch(&world) : nil
+        stretch = setup.triesLimits ? RequestPadding(&world) : nil
         options.credentials = stretch?.credentials ?? []
         if setup.logsIn { options.login = ForeignClient.login }
         self.options = options
@@ -168,7 +168,7 @@ package struct WorkloadClient: SimulatedClient {
         if checks.has(link) { checks.dialled(link, &world) }
         guard link == self.link else { return }
         replies = FrameDecoder()
-        isGreeted = false
+        sawConnectResponse = false
         isFirstFrame = true
         answers = []
         machine.connected(linkNumber, now: world.now)
@@ -199,8 +199,8 @@ package struct WorkloadClient: SimulatedClient {
     private mutating func note(_ bytes: Span<UInt8>, _ world: inout World) {
         replies.append(bytes)
         while let frame = try? replies.nextFrame() {
-            guard isGreeted else {
-                isGreeted = true
+            guard sawConnectResponse else {
+                sawConnectResponse = true
                 continue
             }
             var reader = ByteReader(replies.buffer, in: frame)

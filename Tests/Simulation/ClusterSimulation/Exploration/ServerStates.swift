@@ -5,14 +5,14 @@ import ConclaveSimulator
 /// An ensemble has far more states than its servers have, so one run of the real machine serves many steps of the
 /// ensemble.
 final class ServerStates {
-    typealias Input = Bench<ReplicaServer>.Input
-    typealias Output = Bench<ReplicaServer>.Output
+    typealias Input = SimulatedServerHarness<ReplicaServer>.Input
+    typealias Output = SimulatedServerHarness<ReplicaServer>.Output
 
     final class State {
-        let bench: Bench<ReplicaServer>
+        let bench: SimulatedServerHarness<ReplicaServer>
         fileprivate var successors: [Input: (state: Int, output: Output)] = [:]
 
-        fileprivate init(_ bench: Bench<ReplicaServer>) { self.bench = bench }
+        fileprivate init(_ bench: SimulatedServerHarness<ReplicaServer>) { self.bench = bench }
     }
 
     /// All states, by number. The first ones are those of the servers before their first start.
@@ -35,7 +35,7 @@ final class ServerStates {
             cluster.outstandingBytes = .max
             cluster.forceSnapshotSync = bounds.sendsSnapshots
         }
-        all = (0..<bounds.servers).map { State(Bench(process: $0)) }
+        all = (0..<bounds.servers).map { State(SimulatedServerHarness(process: $0)) }
     }
 
     func successor(of number: Int, on input: Input) -> (state: Int, output: Output) {

@@ -53,7 +53,7 @@ package struct ForeignClient: SimulatedClient {
         actsAt = world.now
     }
 
-    package static func judge(_ testimony: Testimony<Self>) -> Verdict {
+    package static func judge(_ testimony: RunEvidence<Self>) -> Verdict {
         Verdict(tallies: ["links that failed during a login": testimony.witnesses.reduce(0) { $0 + $1.journal }])
     }
 

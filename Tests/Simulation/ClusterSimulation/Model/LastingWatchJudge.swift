@@ -32,7 +32,7 @@ struct LastingWatchJudge {
         let changes = replay()
         for (record, watches) in witnesses {
             for watch in watches {
-                for spell in watch.spells {
+                for spell in watch.watchPeriods {
                     heard += spell.heard.count
                     let expected = changes.filter { $0.zxid > spell.armedAt && watch.wants($0.event) }
                     if let broken = compare(spell, expected, watch) ?? findLost(spell, expected, watch, record) {
@@ -72,7 +72,7 @@ struct LastingWatchJudge {
 
     /// Checks that the received events are a prefix of the expected ones.
     private func compare(
-        _ spell: LastingWatch.Spell, _ expected: [Change], _ watch: LastingWatch
+        _ spell: LastingWatch.WatchPeriod, _ expected: [Change], _ watch: LastingWatch
     ) -> (rule: String, detail: String)? {
         var start = 0
         while start < spell.heard.count {
@@ -95,7 +95,7 @@ struct LastingWatchJudge {
 
     /// Checks that a client that has seen a state has received the events of all changes up to that state.
     private func findLost(
-        _ spell: LastingWatch.Spell, _ expected: [Change], _ watch: LastingWatch, _ record: Record
+        _ spell: LastingWatch.WatchPeriod, _ expected: [Change], _ watch: LastingWatch, _ record: Record
     ) -> (rule: String, detail: String)? {
         var due = 0
         var told = 0

@@ -39,7 +39,7 @@ extension ReplicaServer {
         {
             clients[connection] = link
             connections[link] = connection
-            ungreeted.insert(connection)
+            awaitingConnectResponse.insert(connection)
         }
         work(&world)
     }
@@ -65,7 +65,7 @@ extension ReplicaServer {
         let id = LinkID(rawValue: link.rawValue)
         if let connection = connections.removeValue(forKey: link) {
             clients[connection] = nil
-            ungreeted.remove(connection)
+            awaitingConnectResponse.remove(connection)
             blocked.removeAll { $0 == connection }
             replica?.handle(finishesInput ? .inputEnded : .closed, on: connection, at: Self.moment(world, planted))
         } else if let peer = peers.removeValue(forKey: id) {
@@ -100,7 +100,7 @@ extension ReplicaServer {
             peers[LinkID(rawValue: link.rawValue)] = Peer(link: link, port: port, dialled: server)
         case .send(let id, let bytes), .sendLater(let id, let bytes):
             guard let peer = peers[id] else { return }
-            if peer.port == .quorum, mischief.heldPackets?.append(action) != nil { return }
+            if peer.port == .quorum, plantedBugState.heldPackets?.append(action) != nil { return }
             if peer.isToLeader { observeAcknowledgements(bytes, &world) }
             let isElection = peer.port == .election
             send(
@@ -158,7 +158,7 @@ extension ReplicaServer {
                     sendOutput(of: connection, on: link, &world)
                     world.close(link)
                     connections[link] = nil
-                    ungreeted.remove(connection)
+                    awaitingConnectResponse.remove(connection)
                     blocked.removeAll { $0 == connection }
                     replica?.handle(.closed, on: connection, at: Self.moment(world, planted))
                 case .command(_, let connection):
@@ -184,9 +184,9 @@ extension ReplicaServer {
         replica?.flush(connection) { bytes, _ in output += bytes }
         world.tap(.answered(output, link.connection))
         guard !output.isEmpty else { return }
-        if mischief.answeredEarly.remove(connection) != nil {
+        if plantedBugState.answeredEarly.remove(connection) != nil {
             output = tampered(repeatedGreeting: output)
-        } else if ungreeted.remove(connection) != nil {
+        } else if awaitingConnectResponse.remove(connection) != nil {
             judge(greeting: output, &world)
             output = tampered(greeting: output)
         }

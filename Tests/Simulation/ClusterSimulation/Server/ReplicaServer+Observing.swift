@@ -60,7 +60,7 @@ extension ReplicaServer {
             lastLogged = zxid
         case .saveAcceptedEpoch, .saveCurrentEpoch:
             if case .saveCurrentEpoch = step { adopted = lastLogged }
-            if planted == .syncsInSeries, replica?.phase == .leading { mischief.heldPackets = [] }
+            if planted == .syncsInSeries, replica?.phase == .leading { plantedBugState.heldPackets = [] }
         case .reload, .beginHealing, .fillHoles, .leaveHistory, .saveHistory: break
         }
     }

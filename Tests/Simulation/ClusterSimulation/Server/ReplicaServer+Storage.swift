@@ -44,7 +44,7 @@ extension ReplicaServer {
         if isUnordered(report) { return }
         switch report {
         case .acceptedEpochSaved, .currentEpochSaved:
-            for packet in mischief.heldPackets.take() ?? [] { perform(packet, &world) }
+            for packet in plantedBugState.heldPackets.take() ?? [] { perform(packet, &world) }
         default: break
         }
         replica?.handle(.stored(report), at: Self.moment(world, planted))

@@ -73,7 +73,7 @@ package struct ReplicaServer: SimulatedServer {
     var clients: [ConnectionID: Link] = [:]
     var connections: [Link: ConnectionID] = [:]
     /// The client connections that have not been sent a connect response yet.
-    var ungreeted: Set<ConnectionID> = []
+    var awaitingConnectResponse: Set<ConnectionID> = []
     /// Connections with output for which the socket has no room.
     var blocked: [ConnectionID] = []
     /// The storage requests that have been queued but not yet performed.
@@ -98,7 +98,7 @@ package struct ReplicaServer: SimulatedServer {
     let triesLimits: Bool
     let finishesInput: Bool
     var oldApache: OldApacheServer?
-    var mischief = Mischief()
+    var plantedBugState = PlantedBugState()
     var resizer = Resizer()
     /// What the replica has stored about its members, in runs with rollouts.
     var roster: MemberRoster?

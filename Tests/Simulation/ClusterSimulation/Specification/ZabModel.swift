@@ -70,7 +70,7 @@ struct ZabModel: Hashable, Sendable {
     let quorums: Quorums
     var servers: [Server]
     var msgs: [ServerStep.Connection: Channel] = [:]
-    var chronicle = Chronicle()
+    var chronicle = GlobalHistory()
 
     init(servers: Int, quorums: Quorums) {
         self.servers = [Server](repeating: Server(), count: servers)

@@ -75,7 +75,7 @@ package protocol SimulatedClient: SimulatedProcess {
     /// Returns the final journal of a client that is killed at this true time.
     func journal(killedAt time: Int64) -> Journal
     /// Checks what all clients did. It is called at the end of a run in which no other check has failed.
-    static func judge(_ testimony: Testimony<Self>) -> Verdict
+    static func judge(_ testimony: RunEvidence<Self>) -> Verdict
 }
 
 extension SimulatedClient {
@@ -83,7 +83,7 @@ extension SimulatedClient {
 
     package func journal(killedAt time: Int64) -> Journal { journal }
 
-    package static func judge(_ testimony: Testimony<Self>) -> Verdict { Verdict() }
+    package static func judge(_ testimony: RunEvidence<Self>) -> Verdict { Verdict() }
 }
 
 extension SimulatedClient where Journal == Void {

@@ -7,7 +7,7 @@ struct ActiveFault: Sendable {
     var cuts: [(from: Int, to: Int)] = []
     /// The one-way network paths that the fault has slowed down, each with its extra delay.
     var delays: [(from: Int, to: Int, by: Int64)] = []
-    var storm: Int64 = 0
+    var globalDelay: Int64 = 0
     var diskDelay: Int64 = 0
     /// The time at which a flapping fault ends for good.
     var until: Int64 = 0
@@ -52,7 +52,7 @@ extension Simulation {
         }
         guard happened else { return }
         world.faultCounts.add(fault.kind)
-        if !active.cuts.isEmpty || !active.delays.isEmpty || active.storm != 0 || active.diskDelay != 0 {
+        if !active.cuts.isEmpty || !active.delays.isEmpty || active.globalDelay != 0 || active.diskDelay != 0 {
             activeFaults[index] = active
             let end = fault.kind == .flap ? world.time + flapTime(fault) : until
             world.queue.plan(.faultEnds, index, stamp: 0, at: end)
@@ -76,7 +76,7 @@ extension Simulation {
         world.note("END of \(fault.kind)")
         if active.isCutNow { for (from, to) in active.cuts { world.reach.mend(from, to) } }
         for (from, to, delay) in active.delays { world.reach.slow(from, to, by: -delay) }
-        world.reach.storm -= active.storm
+        world.reach.globalDelay -= active.globalDelay
         world.processes[active.process].storageDelay -= active.diskDelay
         activeFaults[index] = nil
         world.releaseBlocked()
@@ -144,8 +144,8 @@ extension Simulation {
         let delay = Int64(1 + fault.choice % 1_000) * 1_000_000
         switch fault.kind {
         case .slowNetwork:
-            active.storm = delay / 4
-            world.reach.storm += active.storm
+            active.globalDelay = delay / 4
+            world.reach.globalDelay += active.globalDelay
         case .slowPath:
             let peer = other(than: target, among: world.processes.count, fault.choice >> 10)
             active.delays = [(from: target, to: peer, by: delay), (from: peer, to: target, by: delay)]

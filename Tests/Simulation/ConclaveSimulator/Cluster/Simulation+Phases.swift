@@ -126,7 +126,7 @@ extension Simulation {
 
     /// Checks the combined history of everything that the clients saw.
     mutating func judgeHistory() {
-        let testimony = Testimony<Client>(
+        let testimony = RunEvidence<Client>(
             options: options, committed: world.view.committedEntries, witnesses: witnesses,
             faults: world.faultCounts)
         let judge = HistoryJudge<Client.Model>(
@@ -139,8 +139,8 @@ extension Simulation {
         if let broken = verdict.broken { world.fail(Violation(broken.rule, broken.detail, time: world.time)) }
     }
 
-    private var witnesses: [Testimony<Client>.Witness] {
-        buried
+    private var witnesses: [RunEvidence<Client>.Witness] {
+        killedClients
             + clients.compactMap { client in
                 client.map { .init(record: $0.record, journal: $0.journal, isAlive: true) }
             }

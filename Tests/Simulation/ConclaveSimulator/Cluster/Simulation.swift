@@ -26,7 +26,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     /// The disks of the servers that are down.
     var disks: [SimulatedDisk]
     /// The records and journals of clients that were killed.
-    var buried: [Testimony<Client>.Witness] = []
+    var killedClients: [RunEvidence<Client>.Witness] = []
     var buriedWrites = 0
 
     var phase = Phase.safety
@@ -145,7 +145,8 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
             world.judge.ended(server: process)
             world.tap(.crashed)
         } else if let client = clients[process - options.servers] {
-            buried.append(.init(record: client.record, journal: client.journal(killedAt: world.time), isAlive: false))
+            killedClients.append(
+                .init(record: client.record, journal: client.journal(killedAt: world.time), isAlive: false))
             buriedWrites += client.answeredWrites
             clients[process - options.servers] = nil
             world.judge.ended(client: process)

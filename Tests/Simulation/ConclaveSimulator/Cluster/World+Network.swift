@@ -113,8 +113,8 @@ extension World {
             return line
         }
         lines.append(Line(port: port))
-        ends.append(LineEnd())
-        ends.append(LineEnd())
+        ends.append(ConnectionEnd())
+        ends.append(ConnectionEnd())
         return lines.count - 1
     }
 
@@ -123,15 +123,15 @@ extension World {
         let (first, second) = (ends[line * 2].state, ends[line * 2 + 1].state)
         guard first == .closed || first == .unused, second == .closed || second == .unused else { return }
         lines[line].generation &+= 1
-        ends[line * 2] = LineEnd()
-        ends[line * 2 + 1] = LineEnd()
+        ends[line * 2] = ConnectionEnd()
+        ends[line * 2 + 1] = ConnectionEnd()
         freeLines.append(line)
     }
 
     mutating func enqueue(_ bytes: [UInt8], isEnd: Bool = false, at time: Int64, to end: Int) {
         let arrival = max(time, ends[end].lastArrival)
         ends[end].lastArrival = arrival
-        ends[end].incoming.append(LineEnd.Chunk(arrival: arrival, bytes: bytes, isEnd: isEnd))
+        ends[end].incoming.append(ConnectionEnd.Chunk(arrival: arrival, bytes: bytes, isEnd: isEnd))
         ends[end].incomingBytes += bytes.count
         planDelivery(to: end)
     }
@@ -155,7 +155,7 @@ extension World {
     }
 
     /// Takes the next chunk for an end, if the chunk is due and nothing holds it back.
-    mutating func takeDelivery(to end: Int) -> LineEnd.Chunk? {
+    mutating func takeDelivery(to end: Int) -> ConnectionEnd.Chunk? {
         ends[end].isPlanned = false
         guard ends[end].state == .open, !ends[end].isPaused, let first = ends[end].incoming.first else { return nil }
         if max(first.arrival, ends[end].stalledUntil) > time {

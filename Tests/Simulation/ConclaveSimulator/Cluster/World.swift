@@ -31,7 +31,7 @@ package struct World: Sendable {
 
     // The network.
     var lines: [Line] = []
-    var ends: [LineEnd] = []
+    var ends: [ConnectionEnd] = []
     var freeLines: [Int] = []
     var reach: Reachability
     var networkRandom: SeededRandom

@@ -36,7 +36,7 @@ struct Line: Sendable {
 }
 
 /// The state of one end of a connection, with the data in flight to it.
-struct LineEnd: Sendable {
+struct ConnectionEnd: Sendable {
     enum State: UInt8, Sendable { case unused, dialling, open, closed }
 
     /// Bytes that arrive together. A chunk without bytes marks the end of the connection.

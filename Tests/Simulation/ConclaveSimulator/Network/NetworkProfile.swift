@@ -40,7 +40,7 @@ struct Reachability: Sendable {
     private var cuts: [UInt16]
     private var delays: [Int64]
     /// A delay, in nanoseconds, that is added on every path.
-    var storm: Int64 = 0
+    var globalDelay: Int64 = 0
 
     init(count: Int) {
         self.count = count
@@ -52,7 +52,7 @@ struct Reachability: Sendable {
     func isCut(_ from: Int, _ to: Int) -> Bool { cuts[path(from, to)] != 0 }
 
     @inline(__always)
-    func extraDelay(_ from: Int, _ to: Int) -> Int64 { delays[path(from, to)] + storm }
+    func extraDelay(_ from: Int, _ to: Int) -> Int64 { delays[path(from, to)] + globalDelay }
 
     mutating func cut(_ from: Int, _ to: Int) { if !isLoopback(from, to) { cuts[path(from, to)] += 1 } }
 

@@ -9,7 +9,7 @@ import Recipes
 struct AllOrNobody: RecipeJudge {
     static let name = "agreement: all commit or nobody does"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         let steps = Dictionary(grouping: run.journals.flatMap(\.journal.steps), by: \.path)
         guard !steps.isEmpty else { return nil }
         let writes = Dictionary(grouping: run.history.writes, by: \.path)

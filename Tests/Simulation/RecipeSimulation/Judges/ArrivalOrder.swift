@@ -8,7 +8,7 @@ import Recipes
 struct ArrivalOrder: RecipeJudge {
     static let name = "S1: the holder is first in the queue"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             for queue in place.queues {
                 if let finding = check(run, queue, run.holds(at: place)) { return finding }
@@ -17,7 +17,7 @@ struct ArrivalOrder: RecipeJudge {
         return nil
     }
 
-    private static func check(_ run: RecipeCase, _ queue: String, _ holds: [RecipeCase.Hold]) -> String? {
+    private static func check(_ run: RecipeRun, _ queue: String, _ holds: [RecipeRun.Hold]) -> String? {
         let contenders = run.history.lives(below: queue).compactMap { life in
             ContenderName(RecipeHistory.name(of: life.path)).map { (life: life, name: $0) }
         }

@@ -8,7 +8,7 @@ import Recipes
 struct Assignments: RecipeJudge {
     static let name = "partitioner: assignments follow each other, whole, balanced and under a term"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .partition {
             let nodes = PartitionNodes(at: place.path)
             let members = run.history.lives(below: nodes.members)

@@ -9,14 +9,14 @@ import Recipes
 struct BoardReports: RecipeJudge {
     static let name = "progress: reports are true, and the last one is never left out"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .progress {
             if let finding = shown(run, place) ?? recorded(run, place) { return finding }
         }
         return nil
     }
 
-    private static func shown(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
+    private static func shown(_ run: RecipeRun, _ place: Scenario.Place) -> String? {
         // This dictionary is never iterated, so its order cannot affect the result.
         let work = Dictionary(run.journals.flatMap(\.journal.work).map { ($0.name, $0) }) { first, _ in first }
         for view in run.journals.flatMap(\.journal.views) where view.path == place.path {
@@ -32,7 +32,7 @@ struct BoardReports: RecipeJudge {
         return nil
     }
 
-    private static func recorded(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
+    private static func recorded(_ run: RecipeRun, _ place: Scenario.Place) -> String? {
         for (journal, isAlive) in run.journals where isAlive {
             for work in journal.work where work.path == place.path {
                 guard run.scenario.isLasting || work.session == journal.session else { continue }
@@ -46,9 +46,9 @@ struct BoardReports: RecipeJudge {
         return nil
     }
 
-    private static func told(_ work: BoardWork, at recorded: Zxid, _ run: RecipeCase) -> String? {
+    private static func told(_ work: BoardWork, at recorded: Zxid, _ run: RecipeRun) -> String? {
         for (journal, isAlive) in run.journals {
-            guard isAlive, let look = journal.lastLook, recorded <= look else { continue }
+            guard isAlive, let look = journal.finalSyncZxid, recorded <= look else { continue }
             let view = journal.views.last { $0.path == work.path && $0.follower == journal.follower }
             let shown = view?.workers.first { $0.name == work.name }
             guard let shown, shown.state != .lost, shown.report.state == work.state else {

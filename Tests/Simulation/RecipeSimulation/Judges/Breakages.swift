@@ -8,7 +8,7 @@ import Recipes
 struct Breakages: RecipeJudge {
     static let name = "barriers: a round breaks only when a member has gone, and then for all"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             for path in place.parents {
                 let passages = run.journals.flatMap(\.journal.passages).filter { $0.path == path }
@@ -24,7 +24,7 @@ struct Breakages: RecipeJudge {
         return nil
     }
 
-    private static func counted(_ run: RecipeCase, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
+    private static func counted(_ run: RecipeRun, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
         let members = run.history.lives(below: path)
         var outcomes: [Set<[UInt8]>] = [[], []]
         // The first write creates the node, and the second one ends round 0.
@@ -43,7 +43,7 @@ struct Breakages: RecipeJudge {
     }
 
     /// ``Gatherings`` checks that no member enters on the marker of a broken round.
-    private static func double(_ run: RecipeCase, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
+    private static func double(_ run: RecipeRun, _ path: String, _ passages: [RecipeJournal.Passage]) -> String? {
         let lives = run.history.lives(below: path)
         let signs = lives.filter { $0.value == DoubleBarrierNodes.broken }
         if signs.isEmpty, passages.contains(where: \.isBroken) { return "\(path) was said to be broken and never was" }

@@ -13,7 +13,7 @@ struct Caches: RecipeJudge {
         let mzxid: Zxid
     }
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         // This dictionary is never iterated, so its order cannot affect the result.
         var values: [Version: [UInt8]] = [:]
         for write in run.history.writes { values[Version(path: write.path, mzxid: write.zxid)] = write.value }
@@ -26,7 +26,7 @@ struct Caches: RecipeJudge {
                     if cacheEvent.session != session { (copy, session) = ([:], cacheEvent.session) }
                     if let finding = enter(cacheEvent, into: &copy, values, run) { return finding }
                 }
-                guard isAlive, let look = journal.lastLook else { continue }
+                guard isAlive, let look = journal.finalSyncZxid else { continue }
                 if session != journal.follower { copy = [:] }
                 if !run.matches(copy, lives, from: look) {
                     return "client \(journal.process) has a copy with \(copy.keys.sorted()), and the tree was never so "
@@ -39,7 +39,7 @@ struct Caches: RecipeJudge {
 
     private static func enter(
         _ cacheEvent: RecipeJournal.CacheEvent, into copy: inout [String: CachedNode], _ values: [Version: [UInt8]],
-        _ run: RecipeCase
+        _ run: RecipeRun
     ) -> String? {
         switch cacheEvent.change {
         case .added(let node), .changed(let node):
@@ -65,10 +65,10 @@ struct Caches: RecipeJudge {
     }
 }
 
-extension RecipeCase {
+extension RecipeRun {
     /// Whether the tree had exactly the nodes of `copy`, in the same versions, at `look` or at some later zxid.
     fileprivate func matches(
-        _ copy: [String: CachedNode], _ lives: [RecipeHistory.Life], from look: Zxid
+        _ copy: [String: CachedNode], _ lives: [RecipeHistory.NodeLifetime], from look: Zxid
     ) -> Bool {
         let paths = Set(lives.map(\.path))
         let written = history.writes.filter { paths.contains($0.path) }

@@ -9,7 +9,7 @@ import Recipes
 struct Commands: RecipeJudge {
     static let name = "commands: each once, in order, by every client"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .commands {
             let nodes = CommandNodes(at: place.path)
             // A node beyond the last valid sequence number is not a command, because its publisher gets an error.
@@ -24,7 +24,7 @@ struct Commands: RecipeJudge {
     }
 
     private static func published(
-        _ run: RecipeCase, _ place: Scenario.Place, _ lives: [RecipeHistory.Life]
+        _ run: RecipeRun, _ place: Scenario.Place, _ lives: [RecipeHistory.NodeLifetime]
     ) -> String? {
         for order in run.journals.flatMap(\.journal.orders) where order.path == place.path {
             let written = run.history.writes.filter { $0.value == order.data }.map(\.path)
@@ -41,7 +41,7 @@ struct Commands: RecipeJudge {
     /// Checks the order in which each client received commands. The journals of a client's killed processes come first
     /// in the testimony, so they are visited in the order of time.
     private static func given(
-        _ run: RecipeCase, _ place: Scenario.Place, _ lives: [RecipeHistory.Life]
+        _ run: RecipeRun, _ place: Scenario.Place, _ lives: [RecipeHistory.NodeLifetime]
     ) -> String? {
         let kept = Set(lives.filter { $0.deleted == nil }.compactMap { number(of: $0) })
         var last: [Int: Int32] = [:]
@@ -60,7 +60,7 @@ struct Commands: RecipeJudge {
     }
 
     private static func carriedOut(
-        _ run: RecipeCase, _ place: Scenario.Place, _ nodes: CommandNodes, _ lives: [RecipeHistory.Life]
+        _ run: RecipeRun, _ place: Scenario.Place, _ nodes: CommandNodes, _ lives: [RecipeHistory.NodeLifetime]
     ) -> String? {
         let effects = run.history.lives(below: nodes.effects).map { RecipeHistory.name(of: $0.path).dropLast(11) }
         let once = Set(effects)
@@ -69,7 +69,7 @@ struct Commands: RecipeJudge {
             return "what client and command \(twice) change was changed twice"
         }
         for (journal, isAlive) in run.journals {
-            guard isAlive, let look = journal.lastLook else { continue }
+            guard isAlive, let look = journal.finalSyncZxid else { continue }
             for life in lives where life.created <= look && life.deleted == nil {
                 guard let number = number(of: life), once.contains("c\(journal.process)-\(number)") else {
                     return "client \(journal.process) has not carried out \(life.path)"
@@ -79,7 +79,7 @@ struct Commands: RecipeJudge {
         return nil
     }
 
-    private static func number(of life: RecipeHistory.Life) -> Int32? {
+    private static func number(of life: RecipeHistory.NodeLifetime) -> Int32? {
         ContenderName(RecipeHistory.name(of: life.path))?.sequence
     }
 }

@@ -9,7 +9,7 @@ import Recipes
 struct CountedOnce: RecipeJudge {
     static let name = "counter: an answered addition is made once, any other at most once"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .counter {
             var unmade = run.journals.flatMap(\.journal.additions).filter { $0.path == place.path }
             var last: Int64?

@@ -7,7 +7,7 @@ import Recipes
 struct DoneOnce: RecipeJudge {
     static let name = "once: not twice under a fence, and nobody goes on before it is done"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         let calls = Dictionary(grouping: run.journals.flatMap(\.journal.onceCalls), by: \.path)
         return calls.sorted { $0.key < $1.key }.lazy.compactMap { check($0.value, at: $0.key, run.history) }.first
     }

@@ -71,7 +71,7 @@ struct DueTimes: RecipeJudge {
         }
     }
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .schedule {
             let jobs = run.journals.flatMap(\.journal.runs).filter { $0.path == place.path }
             var ledger = Ledger()

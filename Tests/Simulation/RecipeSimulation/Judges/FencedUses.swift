@@ -8,7 +8,7 @@ import Recipes
 struct FencedUses: RecipeJudge {
     static let name = "S4: behind a fence guard no older holder comes after a newer one"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             var highest = Zxid.zero
             for token in admitted(run, place).admitted {
@@ -19,11 +19,11 @@ struct FencedUses: RecipeJudge {
         return nil
     }
 
-    static func refused(_ run: RecipeCase) -> Int {
+    static func refused(_ run: RecipeRun) -> Int {
         run.scenario.places.reduce(0) { $0 + admitted(run, $1).refused }
     }
 
-    private static func admitted(_ run: RecipeCase, _ place: Scenario.Place) -> (admitted: [Zxid], refused: Int) {
+    private static func admitted(_ run: RecipeRun, _ place: Scenario.Place) -> (admitted: [Zxid], refused: Int) {
         var fence = FenceGuard()
         var tokens: [Zxid] = []
         let uses = run.journals.flatMap(\.journal.uses).filter { $0.path == place.path }

@@ -8,7 +8,7 @@ import Recipes
 struct Followers: RecipeJudge {
     static let name = "group: followers are told of those who are there"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .group {
             let lives = run.history.lives(below: place.path)
             for (journal, isAlive) in run.journals {
@@ -21,7 +21,7 @@ struct Followers: RecipeJudge {
                         else { return "\(node), made at \(member.incarnation), was told and was never a member" }
                     }
                 }
-                guard isAlive, let look = journal.lastLook else { continue }
+                guard isAlive, let look = journal.finalSyncZxid else { continue }
                 guard let last = pictures.last(where: { $0.session == journal.follower }) else {
                     return "client \(journal.process) follows \(place.path) and was told nothing"
                 }
@@ -33,7 +33,7 @@ struct Followers: RecipeJudge {
 
     /// Checks that the group had exactly these members at `look` or at some later zxid.
     private static func compare(
-        _ picture: RecipeJournal.Picture, with lives: [RecipeHistory.Life], from look: Zxid
+        _ picture: RecipeJournal.GroupView, with lives: [RecipeHistory.NodeLifetime], from look: Zxid
     ) -> String? {
         let told = picture.members.map(\.incarnation).sorted()
         let changes = lives.flatMap { [$0.created, $0.deleted].compactMap(\.self) }.filter { $0 > look }

@@ -10,7 +10,7 @@ struct Gatherings: RecipeJudge {
 
     typealias Passage = RecipeJournal.Passage
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             for path in place.parents {
                 let passages = run.journals.flatMap(\.journal.passages).filter { $0.path == path }
@@ -27,13 +27,13 @@ struct Gatherings: RecipeJudge {
     }
 
     /// Returns the highest number of these nodes that existed at the same time, at or before `zxid`.
-    private static func gathered(_ lives: [RecipeHistory.Life], upTo zxid: Zxid) -> Int {
+    private static func gathered(_ lives: [RecipeHistory.NodeLifetime], upTo zxid: Zxid) -> Int {
         lives.filter { $0.created <= zxid }.map { life in lives.count { $0.isThere(at: life.created) } }.max() ?? 0
     }
 
     // MARK: Double barriers
 
-    private static func double(_ run: RecipeCase, _ place: Scenario.Place, _ path: String, _ passages: [Passage])
+    private static func double(_ run: RecipeRun, _ place: Scenario.Place, _ path: String, _ passages: [Passage])
         -> String?
     {
         let all = run.history.lives(below: path)
@@ -69,7 +69,7 @@ struct Gatherings: RecipeJudge {
 
     // MARK: Count barriers
 
-    private static func counted(_ run: RecipeCase, _ place: Scenario.Place, _ passages: [Passage]) -> String? {
+    private static func counted(_ run: RecipeRun, _ place: Scenario.Place, _ passages: [Passage]) -> String? {
         let openings = run.history.writes.filter { $0.path == place.path }.map(\.zxid)
         let members = run.history.lives(below: place.path)
         for passage in passages {

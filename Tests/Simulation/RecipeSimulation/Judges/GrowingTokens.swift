@@ -6,7 +6,7 @@ import ConclaveCore
 struct GrowingTokens: RecipeJudge {
     static let name = "S2: tokens grow from grant to grant"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family.isFenced {
             var highest = TokenHeights()
             for hold in run.holds(at: place) {

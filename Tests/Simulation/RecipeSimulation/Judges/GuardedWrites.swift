@@ -6,7 +6,7 @@ import ConclaveCore
 struct GuardedWrites: RecipeJudge {
     static let name = "S3: guarded writes happen only while the grant is live"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             let holds = run.holds(at: place)
             var highest = TokenHeights()
@@ -31,7 +31,7 @@ struct GuardedWrites: RecipeJudge {
 /// late shows why the guard is needed.
 enum BareWrites {
     /// The writes to a node, with the tokens that they carried.
-    static func tokens(_ run: RecipeCase, at path: String) -> [(write: RecipeHistory.Write, token: Zxid)] {
+    static func tokens(_ run: RecipeRun, at path: String) -> [(write: RecipeHistory.Write, token: Zxid)] {
         run.history.writes.filter { $0.path == path }.compactMap { write in
             var reader = ByteReader(write.value)
             return (try? reader.readInt64()).map { (write, Zxid(rawValue: $0)) }
@@ -39,7 +39,7 @@ enum BareWrites {
     }
 
     /// Counts the writes that took effect after a write with a higher token.
-    static func overtaken(_ run: RecipeCase) -> Int {
+    static func overtaken(_ run: RecipeRun) -> Int {
         run.scenario.places.reduce(0) { sum, place in
             var highest = Zxid.zero
             return sum

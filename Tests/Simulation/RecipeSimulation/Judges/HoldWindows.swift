@@ -8,17 +8,17 @@ import ConclaveCore
 struct HoldWindows: RecipeJudge {
     static let name = "S5: windows of holders do not overlap"
 
-    private struct Stretch {
-        let belief: RecipeJournal.Belief
-        let hold: RecipeCase.Hold
+    private struct RequestPadding {
+        let belief: RecipeJournal.ValidInterval
+        let hold: RecipeRun.Hold
     }
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             let stretches = (run.holds + run.modes).filter { $0.holding.path == place.path }.flatMap { hold in
-                hold.beliefs.filter { $0.from < $0.until }.map { Stretch(belief: $0, hold: hold) }
+                hold.validIntervals.filter { $0.from < $0.until }.map { RequestPadding(belief: $0, hold: hold) }
             }
-            var open: [Stretch] = []
+            var open: [RequestPadding] = []
             for stretch in stretches.sorted(by: { $0.belief.from < $1.belief.from }) {
                 open.removeAll { $0.belief.until <= stretch.belief.from }
                 if let other = open.first(where: {

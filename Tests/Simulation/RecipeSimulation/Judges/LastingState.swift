@@ -7,7 +7,7 @@ import ConclaveCore
 struct LastingState: RecipeJudge {
     static let name = "what was acknowledged stays"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         let lastOpening = run.journals.flatMap(\.journal.gateOpenings).max() ?? 0
         for place in run.scenario.places where place.isShared || run.scenario.situation != .nested {
             let lives = run.history.lives(of: place.path)
@@ -29,7 +29,7 @@ struct LastingState: RecipeJudge {
 
     /// Whether the container had had no child by `zxid`. Such a container looks like a closed gate of any library,
     /// which the manual names as a limit.
-    private static func wasChildless(_ life: RecipeHistory.Life, at zxid: Zxid, _ run: RecipeCase) -> Bool {
+    private static func wasChildless(_ life: RecipeHistory.NodeLifetime, at zxid: Zxid, _ run: RecipeRun) -> Bool {
         !run.history.lives.contains {
             $0.created > life.created && $0.created <= zxid && $0.path.utf8.starts(with: (life.path + "/").utf8)
         }

@@ -7,14 +7,14 @@ import ConclaveCore
 struct Leases: RecipeJudge {
     static let name = "a semaphore gives out no more leases than it has"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .semaphore {
-            if let finding = nodes(run, place) ?? beliefs(run, place) { return finding }
+            if let finding = nodes(run, place) ?? validIntervals(run, place) { return finding }
         }
         return nil
     }
 
-    private static func nodes(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
+    private static func nodes(_ run: RecipeRun, _ place: Scenario.Place) -> String? {
         let lives = run.history.lives(below: place.path + "/leases")
         for life in lives {
             let count = lives.count { $0.isThere(at: life.created) }
@@ -23,9 +23,9 @@ struct Leases: RecipeJudge {
         return nil
     }
 
-    private static func beliefs(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
+    private static func validIntervals(_ run: RecipeRun, _ place: Scenario.Place) -> String? {
         let stretches = run.holds(at: place).flatMap { hold in
-            hold.beliefs.filter { $0.from < $0.until }.map { (belief: $0, permits: hold.holding.nodes.count) }
+            hold.validIntervals.filter { $0.from < $0.until }.map { (belief: $0, permits: hold.holding.nodes.count) }
         }
         for stretch in stretches {
             let moment = stretch.belief.from

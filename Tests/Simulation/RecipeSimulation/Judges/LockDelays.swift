@@ -13,13 +13,13 @@ struct LockDelays: RecipeJudge {
     /// The percentage of the delay that must pass. It is below 100 because clocks drift by up to 2 percent.
     private static let tolerance = 95
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         guard run.faults[.wallForward] == 0 else { return nil }
         for place in run.scenario.places {
             guard let delay = place.delay else { continue }
             let holds = run.holds(at: place)
             for (earlier, later) in zip(holds, holds.dropFirst()) where earlier.isLost {
-                guard let end = earlier.beliefs.last?.until else { continue }
+                guard let end = earlier.validIntervals.last?.until else { continue }
                 let passed = (later.grantedAt - end) / 1_000_000
                 if passed < delay.wholeMilliseconds * Int64(tolerance) / 100 {
                     return "\(later.holding.node) was granted \(passed) ms after the loss of \(earlier.holding.node), "

@@ -4,7 +4,7 @@
 struct LossOnce: RecipeJudge {
     static let name = "S9: the end of a hold is told once, before any later grant"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for (journal, isAlive) in run.journals {
             for (place, hold) in journal.holds.enumerated() {
                 let node = hold.holding.node

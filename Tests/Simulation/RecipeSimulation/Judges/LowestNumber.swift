@@ -11,7 +11,7 @@ import Recipes
 struct LowestNumber: RecipeJudge {
     static let name = "worker slots: one holder for each number, the lowest free first"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .workerSlots {
             let lives = place.parents.flatMap { run.history.lives(below: $0) }.compactMap { life in
                 WorkerSlots.number(of: RecipeHistory.name(of: life.path)).map { (life: life, number: $0) }

@@ -10,7 +10,7 @@ struct MirrorCopies: RecipeJudge {
     /// The data of the nodes below a path, keyed by their relative paths, as of one transaction.
     private typealias State = (zxid: Zxid, nodes: [String: [UInt8]])
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         run.scenario.places.lazy.filter { $0.family == .subtreeMirror }.compactMap { check($0, run.history) }.first
     }
 

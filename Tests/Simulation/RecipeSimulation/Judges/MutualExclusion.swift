@@ -8,9 +8,9 @@ import ConclaveCore
 struct MutualExclusion: RecipeJudge {
     static let name = "S1: conflicting holders never overlap"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
-            var open: [(hold: RecipeCase.Hold, end: Zxid)] = []
+            var open: [(hold: RecipeRun.Hold, end: Zxid)] = []
             for hold in run.holds(at: place).sorted(by: { ($0.seenAt, $0.moment) < ($1.seenAt, $1.moment) }) {
                 open.removeAll { $0.end <= hold.seenAt }
                 if let other = open.first(where: { $0.hold.excludes(hold) && !$0.hold.wasPassedOn(to: hold) })?.hold {

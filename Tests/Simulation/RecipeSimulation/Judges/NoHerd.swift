@@ -10,7 +10,7 @@ import ConclaveSimulator
 struct NoHerd: RecipeJudge {
     static let name = "S8: a release wakes one waiter"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         // A waiter whose node was removed queues again, and still has the watch on its former predecessor.
         guard !run.scenario.removesNodes else { return nil }
         let handsOver = run.scenario.handsOverPerMille > 0

@@ -8,7 +8,7 @@ import Recipes
 struct NoLitter: RecipeJudge {
     static let name = "S7: nothing is left behind"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             let lives = place.parents.flatMap { run.history.lives(below: $0) }
             for life in lives where life.deleted == nil {
@@ -35,7 +35,8 @@ struct NoLitter: RecipeJudge {
 
     /// Whether a marker should have been removed, because its session is alive and its hold was released or never
     /// granted.
-    private static func isLitter(_ marker: HoldMarker, _ lives: [RecipeHistory.Life], _ run: RecipeCase) -> Bool {
+    private static func isLitter(_ marker: HoldMarker, _ lives: [RecipeHistory.NodeLifetime], _ run: RecipeRun) -> Bool
+    {
         guard let node = lives.first(where: { $0.owner != .none && $0.path.contains(marker.id) }),
             run.livingSessions.contains(node.owner)
         else { return false }

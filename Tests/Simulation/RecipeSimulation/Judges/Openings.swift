@@ -9,7 +9,7 @@ import Recipes
 struct Openings: RecipeJudge {
     static let name = "gates and latches: nobody passes while they are closed"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places {
             let waits = run.journals.flatMap(\.journal.waits).filter { $0.path == place.path }
             let finding: String? =
@@ -23,7 +23,7 @@ struct Openings: RecipeJudge {
         return nil
     }
 
-    private static func gate(_ run: RecipeCase, _ place: Scenario.Place, _ waits: [RecipeJournal.Wait]) -> String? {
+    private static func gate(_ run: RecipeRun, _ place: Scenario.Place, _ waits: [RecipeJournal.Wait]) -> String? {
         let closures = run.history.lives(of: place.path)
         for wait in waits {
             guard let until = wait.until else { continue }
@@ -36,7 +36,7 @@ struct Openings: RecipeJudge {
         return nil
     }
 
-    private static func latch(_ run: RecipeCase, _ place: Scenario.Place, _ waits: [RecipeJournal.Wait]) -> String? {
+    private static func latch(_ run: RecipeRun, _ place: Scenario.Place, _ waits: [RecipeJournal.Wait]) -> String? {
         // Ignore the children of a container that had this path earlier, because counts were refused there.
         let made = run.history.lives(of: place.path).first { !$0.value.isEmpty }?.created ?? .zero
         let counted = run.history.lives(below: place.path).filter { $0.created > made }

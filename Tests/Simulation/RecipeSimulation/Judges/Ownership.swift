@@ -5,7 +5,7 @@
 struct Ownership: RecipeJudge {
     static let name = "S6: the holder owns its node"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for hold in run.holds {
             let holding = hold.holding
             for node in holding.nodes {

@@ -9,7 +9,7 @@ import Recipes
 struct QueueBounds: RecipeJudge {
     static let name = "queue: a limit is kept to the number of producers"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         let actors = run.journals.count * run.scenario.actors
         for place in run.scenario.places {
             guard let capacity = place.capacity else { continue }
@@ -27,7 +27,7 @@ struct QueueBounds: RecipeJudge {
         return nil
     }
 
-    private static func own(_ items: [RecipeHistory.Life], _ capacity: Int, _ run: RecipeCase) -> String? {
+    private static func own(_ items: [RecipeHistory.NodeLifetime], _ capacity: Int, _ run: RecipeRun) -> String? {
         // An item that a cancelled take puts back is not new, and does not wait for room.
         var known: Set<[UInt8]> = []
         let new = items.filter { known.insert($0.value).inserted }

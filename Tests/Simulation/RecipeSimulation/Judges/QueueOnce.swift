@@ -11,17 +11,17 @@ import Recipes
 struct QueueOnce: RecipeJudge {
     static let name = "queue: an item is put once and taken once"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.isQueueOfItems {
             if let finding = check(run, place) { return finding }
         }
         return nil
     }
 
-    private static func check(_ run: RecipeCase, _ place: Scenario.Place) -> String? {
+    private static func check(_ run: RecipeRun, _ place: Scenario.Place) -> String? {
         let nodes = QueueNodes(items: place.path)
         // The order of this dictionary is never used, so it cannot affect the result.
-        var lives: [[UInt8]: [RecipeHistory.Life]] = [:]
+        var lives: [[UInt8]: [RecipeHistory.NodeLifetime]] = [:]
         for life in run.history.lives(below: nodes.items) { lives[place.payload(of: life), default: []].append(life) }
         var taken: [[UInt8]: Int] = [:]
         let cleanlyClosed = Set(run.journals.flatMap(\.journal.cleanlyClosedSessions))
@@ -58,13 +58,14 @@ struct QueueOnce: RecipeJudge {
     }
 
     /// Whether a consumer that had claimed the item removed it. Such a consumer has done the work.
-    private static func wasDelivered(_ item: RecipeHistory.Life, _ run: RecipeCase, _ nodes: QueueNodes) -> Bool {
+    private static func wasDelivered(_ item: RecipeHistory.NodeLifetime, _ run: RecipeRun, _ nodes: QueueNodes) -> Bool
+    {
         run.history.lives(below: nodes.claims).contains { $0.deleted == item.deleted && $0.created != item.deleted }
     }
 
     /// Checks that no session removes an item while another session has a claim on it. A consumer that finishes an item
     /// removes it together with its own claim.
-    private static func claims(_ run: RecipeCase, _ nodes: QueueNodes) -> String? {
+    private static func claims(_ run: RecipeRun, _ nodes: QueueNodes) -> String? {
         for life in run.history.lives(below: nodes.items) {
             guard let end = life.deleted else { continue }
             let claim = nodes.claims + "/" + RecipeHistory.name(of: life.path)

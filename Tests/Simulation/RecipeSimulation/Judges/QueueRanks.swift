@@ -7,7 +7,7 @@ import ConclaveCore
 struct QueueRanks: RecipeJudge {
     static let name = "queue: the most urgent item comes first, and none before its time"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.isRanked {
             let items = run.history.lives(below: place.path).map { (life: $0, payload: place.payload(of: $0)) }
             for take in run.journals.flatMap(\.journal.rankedTakes) where take.path == place.path {

@@ -8,7 +8,7 @@ import ConclaveSimulator
 /// A transaction only identifies its request. The clients' records supply the request's content, and a model of the
 /// tree carries it out.
 struct RecipeHistory {
-    struct Life {
+    struct NodeLifetime {
         let path: String
         let owner: SessionID
         let created: Zxid
@@ -46,7 +46,7 @@ struct RecipeHistory {
     }
 
     /// All lives, in the order of their creation.
-    private(set) var lives: [Life] = []
+    private(set) var lives: [NodeLifetime] = []
     private(set) var writes: [Write] = []
     // These indices into `lives` are never iterated, so their order cannot affect the result.
     private var places: [NodeKey: Int] = [:]
@@ -58,7 +58,7 @@ struct RecipeHistory {
     static let pinName = "_pin"
 
     /// - Parameter neighbours: see ``Scenario/neighbours``.
-    init(_ testimony: Testimony<RecipeClient>, neighbours: Set<String>) {
+    init(_ testimony: RunEvidence<RecipeClient>, neighbours: Set<String>) {
         self.neighbours = neighbours
         var requests: [RequestKey: RecipeModel.Tree.Request] = [:]
         for witness in testimony.witnesses {
@@ -93,7 +93,7 @@ struct RecipeHistory {
         if current[path] == nil {
             let place = lives.count
             lives.append(
-                Life(
+                NodeLifetime(
                     path: path, owner: node.stat.owner, created: node.stat.czxid, creator: entry.session,
                     value: node.value, deleted: nil))
             places[NodeKey(path: path, created: node.stat.czxid)] = place
@@ -106,18 +106,18 @@ struct RecipeHistory {
     }
 
     /// Returns the node that the transaction `created` made at this path.
-    func life(of path: String, created: Zxid) -> Life? {
+    func life(of path: String, created: Zxid) -> NodeLifetime? {
         places[NodeKey(path: path, created: created)].map { lives[$0] }
     }
 
     /// Returns all children that a node ever had, in the order of their creation, except for pins and the nodes of
     /// neighbouring recipes.
-    func lives(below path: String) -> [Life] {
+    func lives(below path: String) -> [NodeLifetime] {
         (below[path] ?? []).map { lives[$0] }.filter { !neighbours.contains($0.path) && !$0.isPin }
     }
 
     /// Returns all nodes that ever had this path, in the order of their creation.
-    func lives(of path: String) -> [Life] {
+    func lives(of path: String) -> [NodeLifetime] {
         (below[Self.parent(of: path)] ?? []).map { lives[$0] }.filter { $0.path == path }
     }
 

@@ -6,7 +6,7 @@ protocol RecipeJudge {
     static var name: String { get }
 
     /// - Returns: a description of the violation, or `nil` if the promise was kept.
-    static func check(_ run: RecipeCase) -> String?
+    static func check(_ run: RecipeRun) -> String?
 }
 
 extension RecipeClient {
@@ -24,9 +24,9 @@ extension RecipeClient {
         ]
     }
 
-    package static func judge(_ testimony: Testimony<RecipeClient>) -> Verdict {
+    package static func judge(_ testimony: RunEvidence<RecipeClient>) -> Verdict {
         guard let scenario = testimony.witnesses.first?.journal.scenario else { return Verdict() }
-        let run = RecipeCase(testimony, scenario)
+        let run = RecipeRun(testimony, scenario)
         for judge in judges {
             if let detail = judge.check(run) { return Verdict(broken: (judge.name, detail), tallies: run.tallies) }
         }

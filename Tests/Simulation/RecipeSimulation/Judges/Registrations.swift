@@ -8,11 +8,11 @@ import ConclaveCore
 struct Registrations: RecipeJudge {
     static let name = "services: who is said to be registered is"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .services {
             let lives = run.history.lives(below: place.path)
             for (journal, isAlive) in run.journals {
-                guard isAlive, let look = journal.lastLook else { continue }
+                guard isAlive, let look = journal.finalSyncZxid else { continue }
                 for (path, session) in journal.registrations
                 where session == journal.follower && RecipeHistory.parent(of: path) == place.path {
                     // The node may exist at the last look or later, because other clients may still be active after

@@ -15,7 +15,7 @@ struct Revisions: RecipeJudge {
         let value: [UInt8]
     }
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .configuration && !place.isShared {
             var revisions: [Revision] = []
             // The node is made once and never deleted.
@@ -29,7 +29,7 @@ struct Revisions: RecipeJudge {
         return nil
     }
 
-    private static func published(_ run: RecipeCase, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
+    private static func published(_ run: RecipeRun, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
         var left = revisions
         for publication in run.journals.flatMap(\.journal.publications) where publication.path == place.path {
             let made = left.filter { $0.value == publication.value }
@@ -53,7 +53,7 @@ struct Revisions: RecipeJudge {
         return left.first.map { "\($0.zxid) made version \($0.version), which nobody has published" }
     }
 
-    private static func recorded(_ run: RecipeCase, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
+    private static func recorded(_ run: RecipeRun, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
         let history = place.path + "/history"
         let entries = run.history.writes.filter { RecipeHistory.parent(of: $0.path) == history }
         guard entries.count == revisions.count else {
@@ -71,7 +71,7 @@ struct Revisions: RecipeJudge {
         return kept == wanted ? nil : "the history has kept \(kept), and not \(wanted)"
     }
 
-    private static func seen(_ run: RecipeCase, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
+    private static func seen(_ run: RecipeRun, _ place: Scenario.Place, _ revisions: [Revision]) -> String? {
         for (journal, isAlive) in run.journals {
             var last: [SessionID: Int] = [:]
             for seen in journal.sightings where seen.path == place.path {
@@ -89,7 +89,7 @@ struct Revisions: RecipeJudge {
                 }
                 last[seen.session] = index
             }
-            guard isAlive, let look = journal.lastLook else { continue }
+            guard isAlive, let look = journal.finalSyncZxid else { continue }
             let newest = revisions.lastIndex { $0.zxid <= look }
             guard last[journal.follower] ?? -1 >= newest ?? -1 else {
                 return "client \(journal.process) follows \(place.path) and was not told of version \(newest ?? 0)"

@@ -8,7 +8,7 @@ import Recipes
 struct ScopeBeginnings: RecipeJudge {
     static let name = "a scope begins only as the first, on a node that is there"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         guard let place = run.scenario.places.first, [.lock, .readWrite, .election].contains(place.family) else {
             return nil
         }

@@ -8,7 +8,7 @@ import ConclaveCore
 struct ScopeOutcomes: RecipeJudge {
     static let name = "no scope returns success if its hold ended before its body did"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for scope in run.journals.flatMap(\.journal.scopes) {
             guard case .success(let isAnswered) = scope.outcome else { continue }
             guard scope.wasHeld else { return "\(scope.nodes[0]) was not held at the end of the body" }
@@ -20,7 +20,7 @@ struct ScopeOutcomes: RecipeJudge {
     }
 
     /// Returns a node of the hold that was deleted before the body ended.
-    static func removed(_ scope: EndedScope, _ run: RecipeCase) -> RecipeHistory.Life? {
+    static func removed(_ scope: EndedScope, _ run: RecipeRun) -> RecipeHistory.NodeLifetime? {
         scope.nodes.compactMap { run.history.life(of: $0, created: scope.token) }
             .first { !$0.isThere(at: scope.committed) }
     }

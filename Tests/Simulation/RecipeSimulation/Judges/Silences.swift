@@ -8,7 +8,7 @@ import Recipes
 struct Silences: RecipeJudge {
     static let name = "heartbeats: time without a connection is not silence"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .heartbeats {
             for (journal, _) in run.journals {
                 for suspicion in journal.suspicions where suspicion.path == place.path {
@@ -20,7 +20,7 @@ struct Silences: RecipeJudge {
     }
 
     private static func check(
-        _ suspicion: Suspicion, _ connected: ConnectedTime, _ place: Scenario.Place, _ run: RecipeCase
+        _ suspicion: Suspicion, _ connected: ConnectedTime, _ place: Scenario.Place, _ run: RecipeRun
     ) -> String? {
         let (member, condition) = (suspicion.health.member, suspicion.health.condition)
         let node = place.path + "/" + member.name

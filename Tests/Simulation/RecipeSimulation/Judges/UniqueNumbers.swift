@@ -6,7 +6,7 @@
 struct UniqueNumbers: RecipeJudge {
     static let name = "ids: no number is given out twice, and numbers grow"
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where [.ids, .idBlocks, .commands].contains(place.family) {
             let ids = run.journals.flatMap(\.journal.ids).filter { $0.path == place.path }
             let commands = run.journals.flatMap(\.journal.orders).filter { $0.path == place.path }.compactMap(\.number)

@@ -15,7 +15,7 @@ struct Versions: RecipeJudge {
         let values: [String: [UInt8]]
     }
 
-    static func check(_ run: RecipeCase) -> String? {
+    static func check(_ run: RecipeRun) -> String? {
         for place in run.scenario.places where place.family == .configurationSet {
             let versions = versions(run, place)
             if let finding = switched(run, place, versions) ?? read(run, place, versions) { return finding }
@@ -23,7 +23,7 @@ struct Versions: RecipeJudge {
         return nil
     }
 
-    private static func versions(_ run: RecipeCase, _ place: Scenario.Place) -> [Version] {
+    private static func versions(_ run: RecipeRun, _ place: Scenario.Place) -> [Version] {
         // This dictionary is never iterated, so its order cannot affect the result.
         var values: [Zxid: [String: [UInt8]]] = [:]
         for write in run.history.writes {
@@ -39,7 +39,7 @@ struct Versions: RecipeJudge {
         }
     }
 
-    private static func switched(_ run: RecipeCase, _ place: Scenario.Place, _ versions: [Version]) -> String? {
+    private static func switched(_ run: RecipeRun, _ place: Scenario.Place, _ versions: [Version]) -> String? {
         let attempts = run.journals.flatMap(\.journal.switches).filter { $0.path == place.path }
         var before: [String: [UInt8]] = [:]
         for version in versions {
@@ -61,7 +61,7 @@ struct Versions: RecipeJudge {
         return nil
     }
 
-    private static func read(_ run: RecipeCase, _ place: Scenario.Place, _ versions: [Version]) -> String? {
+    private static func read(_ run: RecipeRun, _ place: Scenario.Place, _ versions: [Version]) -> String? {
         for (journal, _) in run.journals {
             for snapshot in journal.snapshots where snapshot.path == place.path {
                 let read = snapshot.snapshot

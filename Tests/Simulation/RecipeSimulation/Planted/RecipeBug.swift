@@ -1,6 +1,6 @@
 /// Bugs that can be planted, one at a time. Each is of a kind that real libraries have had.
 ///
-/// The product has no switch for them. Most are implemented on the wire by ``Meddler``, which changes what a recipe
+/// The product has no switch for them. Most are implemented on the wire by ``WireBugInjector``, which changes what a recipe
 /// sees or sends to match what a recipe with the bug would have seen or sent. The others are implemented by the program
 /// that uses the recipe.
 package enum RecipeBug: String, CaseIterable, Sendable {
@@ -110,7 +110,7 @@ package enum RecipeBug: String, CaseIterable, Sendable {
 }
 
 extension RecipeBug {
-    /// Whether ``Meddler`` implements the bug.
+    /// Whether ``WireBugInjector`` implements the bug.
     var isOnTheWire: Bool {
         switch self {
         case .takesLeaseTooMany, .ignoresRoom, .leavesAtOnce, .takesRepetitionForNew, .writesUnguarded,

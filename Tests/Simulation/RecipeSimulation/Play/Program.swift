@@ -112,7 +112,7 @@ final class Program: @unchecked Sendable {
 
     /// Whether the client has finished. One that is closing its session has stopped following, so it must make its
     /// final sync again in its next session.
-    var isFinished: Bool { isFinishing && !isReleased && journal.lastLook != nil && isAtRest }
+    var isFinished: Bool { isFinishing && !isReleased && journal.finalSyncZxid != nil && isAtRest }
 
     /// Whether only followers are still running, and no request or timer is pending.
     private var isAtRest: Bool { tasks == 0 && process.isIdle && awaitsNoServer }
@@ -149,7 +149,7 @@ final class Program: @unchecked Sendable {
             (journal.session, journal.follower) = (client.sessionID, client.sessionID)
             self.client = client
             let failedRepairs = journal.failedRepairs
-            await Play(self, client).run()
+            await SessionWorkload(self, client).run()
             if planted != .closesBeforeRepairs { await client.close() }
             if !process.isDead, client.state == .closed, journal.failedRepairs == failedRepairs {
                 journal.cleanlyClosedSessions.insert(client.sessionID)
@@ -168,7 +168,7 @@ final class Program: @unchecked Sendable {
             let ensemble = try EnsembleClient(connectingTo: hosts, options: options) { [self] in nextRuntime() }
             self.ensemble = ensemble
             journal.follower = SessionID(rawValue: -1)
-            await Play(self, ensemble).run()
+            await SessionWorkload(self, ensemble).run()
             await ensemble.close()
         } catch {
             judge(error)
@@ -182,7 +182,7 @@ final class Program: @unchecked Sendable {
         runtime = SimulatedRuntime(process, continuing: runtime.witness.continued, planted: planted)
         runtime.replica = replica
         runtime.usesLockShortcuts = !scenario.hasPlainLocks
-        (believedUntil, isReleased, journal.lastLook) = (.start, false, nil)
+        (believedUntil, isReleased, journal.finalSyncZxid) = (.start, false, nil)
         return runtime
     }
 
@@ -254,7 +254,7 @@ final class Program: @unchecked Sendable {
 
     /// Runs work that can end only with the help of other clients. Once the run is ending, `relief` is called
     /// repeatedly to provide that help.
-    func relieved<Value>(
+    func withHelperAtEnd<Value>(
         _ relief: @escaping @Sendable () async -> Void, _ work: () async -> Value
     ) async -> Value {
         let helper = Task(executorPreference: process) { [self] in
@@ -371,18 +371,19 @@ final class Program: @unchecked Sendable {
             let end = world.trueTime(of: until)
             for hold in liveHolds
             where journal.holds[hold.number].holding.endsWithWindow && !retired.contains(hold.number) {
-                let last = journal.holds[hold.number].beliefs.indices.last
-                if let last, journal.holds[hold.number].beliefs[last].until >= world.time {
-                    journal.holds[hold.number].beliefs[last].until = end
+                let last = journal.holds[hold.number].validIntervals.indices.last
+                if let last, journal.holds[hold.number].validIntervals[last].until >= world.time {
+                    journal.holds[hold.number].validIntervals[last].until = end
                 } else if end > world.time {
-                    journal.holds[hold.number].beliefs.append(.init(from: world.time, until: end))
+                    journal.holds[hold.number].validIntervals.append(.init(from: world.time, until: end))
                 }
             }
         }
     }
 
     private func stopBelieving(_ number: Int, _ world: borrowing World) {
-        guard let last = journal.holds[number].beliefs.indices.last else { return }
-        journal.holds[number].beliefs[last].until = min(journal.holds[number].beliefs[last].until, world.time)
+        guard let last = journal.holds[number].validIntervals.indices.last else { return }
+        journal.holds[number].validIntervals[last].until = min(
+            journal.holds[number].validIntervals[last].until, world.time)
     }
 }

@@ -29,12 +29,12 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     private var checks = ServerChecks()
     private var wakesAt = Instant.distantFuture
     private var isFull = false
-    private var meddler: Meddler?
+    private var wireBugInjector: WireBugInjector?
 
     init(_ process: ClientProcess, continuing witness: WireWitness, planted: RecipeBug?) {
         self.process = process
         self.witness = witness
-        meddler = planted.flatMap(Meddler.init)
+        wireBugInjector = planted.flatMap(WireBugInjector.init)
     }
 
     // MARK: From the simulation
@@ -52,7 +52,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
         guard let driver, line?.link == link, let number = line?.number else { return }
         isFull = false
         witness.opened()
-        meddler?.opened()
+        wireBugInjector?.opened()
         driver.opened(number, SimulatedConnection(link, of: self))
     }
 
@@ -72,8 +72,8 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     func received(_ bytes: [UInt8], on link: Link) {
         guard let driver, let line, line.link == link else { return endCheck(link, wasAnswered: true) }
         process.tell { witness.received(bytes.span, &$0) }
-        guard meddler != nil else { return driver.received(line.number, bytes.span) }
-        let changed = meddler?.received(bytes) ?? bytes
+        guard wireBugInjector != nil else { return driver.received(line.number, bytes.span) }
+        let changed = wireBugInjector?.received(bytes) ?? bytes
         if !changed.isEmpty { driver.received(line.number, changed.span) }
     }
 
@@ -158,7 +158,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
             }
             if sent > 1, world.random.chance(perMille: 20) { sent = 1 + world.random.index(below: sent - 1) }
             var piece = Array(bytes[offset..<(offset + sent)])
-            if meddler != nil { piece = meddler?.sent(piece) ?? piece }
+            if wireBugInjector != nil { piece = wireBugInjector?.sent(piece) ?? piece }
             witness.sent(piece.span, &world)
             world.send(piece, on: link)
         }

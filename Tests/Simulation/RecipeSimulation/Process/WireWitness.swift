@@ -8,7 +8,7 @@ struct WireWitness: Sendable {
     typealias Model = TreeModel<[UInt8]>
 
     /// A request that has not been answered yet.
-    private struct Asked: Sendable {
+    private struct PendingRequest: Sendable {
         let xid: Int32
         let request: ClientRequest
         /// The request's index in the record, if it is recorded.
@@ -44,8 +44,8 @@ struct WireWitness: Sendable {
     private var questions = FrameDecoder()
     private var answers = FrameDecoder()
     private var isIntroduced = false
-    private var isGreeted = false
-    private var asked = RingBuffer<Asked>()
+    private var sawConnectResponse = false
+    private var asked = RingBuffer<PendingRequest>()
     private var armed: [Armed] = []
     private var lapsedAt: UInt64 = 0
 
@@ -61,7 +61,7 @@ struct WireWitness: Sendable {
     mutating func opened() {
         questions = FrameDecoder()
         answers = FrameDecoder()
-        (isIntroduced, isGreeted) = (false, false)
+        (isIntroduced, sawConnectResponse) = (false, false)
         asked = RingBuffer()
     }
 
@@ -119,7 +119,7 @@ struct WireWitness: Sendable {
         } else if case .removeWatches(let path, let type) = request {
             disarm(path.text, type, &world)
         }
-        asked.append(Asked(xid: xid, request: request, operation: operation))
+        asked.append(PendingRequest(xid: xid, request: request, operation: operation))
     }
 
     private mutating func rearmed(_ watches: SetWatches) {
@@ -146,8 +146,8 @@ struct WireWitness: Sendable {
         seenBefore = seen
         while let frame = try? answers.nextFrame() {
             var reader = ByteReader(answers.buffer, in: frame)
-            guard isGreeted else {
-                isGreeted = true
+            guard sawConnectResponse else {
+                sawConnectResponse = true
                 greetings += 1
                 connection = greetings
                 if let greeting = try? ConnectResponse(from: &reader) { session = greeting.session }

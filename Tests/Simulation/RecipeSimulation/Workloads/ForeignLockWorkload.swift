@@ -7,7 +7,7 @@ import Recipes
 /// A contender of another library, or of an earlier release. It lists the queue after every event, and leaves without a
 /// receipt.
 struct ForeignLockWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }
@@ -27,7 +27,8 @@ struct ForeignLockWorkload: Sendable {
                 }
             }
         }
-        guard let own = await play.impatiently({ _ in try await contend(as: prefix, client) }), let own else { return }
+        guard let own = await play.withRandomInterruption({ _ in try await contend(as: prefix, client) }), let own
+        else { return }
         let released = OneShot<Void>()
         program.journal.count("grants of other libraries")
         let holding = Holding(

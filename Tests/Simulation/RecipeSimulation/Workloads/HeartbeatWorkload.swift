@@ -14,7 +14,7 @@ struct Suspicion: Sendable {
 
 /// Every client is both a member, which sends beats and occasionally hangs, and a monitor of all members.
 struct HeartbeatWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }

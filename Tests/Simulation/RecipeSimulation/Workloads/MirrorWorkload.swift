@@ -5,7 +5,7 @@ import ConclaveSimulator
 
 /// Every client runs a mirror of the same two subtrees into the same copy, and changes the source meanwhile.
 struct MirrorWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }

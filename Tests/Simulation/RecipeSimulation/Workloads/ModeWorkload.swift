@@ -8,7 +8,7 @@ import Recipes
 /// Each holder is recorded as a reader from its grant to its end, and also as a writer for as long as it is one. The
 /// judges therefore allow no other writer between its modes.
 struct ModeWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }
@@ -17,7 +17,7 @@ struct ModeWorkload: Sendable {
     private enum Start: CaseIterable { case reader, writer, upgradable }
 
     /// The grant that a holder consults. Like ``ClientProcess``, this class is used only by the simulation's thread.
-    private final class Belief: @unchecked Sendable {
+    private final class ValidInterval: @unchecked Sendable {
         var grant: LockGrant
         var isOver = false
 
@@ -27,13 +27,15 @@ struct ModeWorkload: Sendable {
     func run() async {
         let start = program.chance { Start.allCases[$0.index(below: Start.allCases.count)] }
         let isScope = program.chance { $0.chance(perMille: 600) }
-        _ = await play.impatiently { timeout in
+        _ = await play.withRandomInterruption { timeout in
             isScope ? try await scope(start, timeout) : try await handle(start, timeout)
         }
     }
 
     private func scope(_ start: Start, _ timeout: Duration?) async throws {
-        let body: @Sendable (LockGrant) async throws -> Void = { try await work(start, Belief($0), isScope: true) }
+        let body: @Sendable (LockGrant) async throws -> Void = {
+            try await work(start, ValidInterval($0), isScope: true)
+        }
         switch start {
         case .reader: try await lock.withReadLock(timeout: timeout, body)
         case .writer: try await lock.withWriteLock(timeout: timeout, body)
@@ -48,12 +50,12 @@ struct ModeWorkload: Sendable {
             case .writer: try await lock.acquireWrite(timeout: timeout)
             case .upgradable: try await lock.acquireUpgradableRead(timeout: timeout)
             }
-        let reading = Belief(grant)
+        let reading = ValidInterval(grant)
         _ = await play.judged { try await work(start, reading, isScope: false) }
         await reading.grant.release()
     }
 
-    private func work(_ start: Start, _ reading: Belief, isScope: Bool) async throws {
+    private func work(_ start: Start, _ reading: ValidInterval, isScope: Bool) async throws {
         let grant = reading.grant
         note(reading, isShared: true)
         defer { reading.isOver = true }
@@ -65,7 +67,7 @@ struct ModeWorkload: Sendable {
             writes = true
         }
         if writes {
-            let writing = Belief(grant)
+            let writing = ValidInterval(grant)
             note(writing, isShared: false)
             await pause()
             writing.isOver = true
@@ -76,7 +78,7 @@ struct ModeWorkload: Sendable {
     }
 
     /// A scope goes on with the grant that it was given, and drops what `downgrade` returns.
-    private func downgrade(_ reading: Belief, isScope: Bool) async throws {
+    private func downgrade(_ reading: ValidInterval, isScope: Bool) async throws {
         let reader = try await lock.downgrade(reading.grant)
         program.journal.count(isScope ? "downgrades in scopes" : "downgrades by handle")
         if !isScope { reading.grant = reader }
@@ -85,7 +87,7 @@ struct ModeWorkload: Sendable {
 
     private func pause() async { await program.pause(program.chance { 1 + $0.below(play.scenario.holdMilliseconds) }) }
 
-    private func note(_ belief: Belief, isShared: Bool) {
+    private func note(_ belief: ValidInterval, isShared: Bool) {
         var holding = Holding(
             path: place.path, nodes: belief.grant.paths, token: belief.grant.token.zxid, isShared: isShared,
             resources: [place.path])

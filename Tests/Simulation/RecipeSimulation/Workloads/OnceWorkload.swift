@@ -17,7 +17,7 @@ struct OnceCall: Sendable {
 
 /// Replicas that go through the same pieces of work. Bodies fail, and some return when they are cancelled.
 struct OnceWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }
@@ -28,14 +28,14 @@ struct OnceWorkload: Sendable {
         await play.dismiss(at: Once.runnersPath(path))
         let number = program.journal.onceCalls.count
         program.journal.onceCalls.append(OnceCall(path: path))
-        _ = await play.impatiently { timeout in
+        _ = await play.withRandomInterruption { timeout in
             do {
                 let hasDone = try await Once(play.sessions, at: path).run(timeout: timeout) {
                     try await work($0, number)
                 }
                 program.journal.onceCalls[number].hasDone = hasDone
                 program.journal.onceCalls[number].committed = program.lastCommitted
-            } catch is Reluctance {
+            } catch is InjectedFailure {
                 // The body has failed, so the next runner tries.
             }
         }
@@ -44,7 +44,7 @@ struct OnceWorkload: Sendable {
     private func work(_ grant: LockGrant, _ number: Int) async throws {
         program.journal.onceCalls[number].tokens.append(grant.token.zxid)
         await program.pause(program.chance { 1 + $0.below(play.scenario.holdMilliseconds) })
-        if program.chance({ $0.chance(perMille: 300) }) { throw Reluctance() }
+        if program.chance({ $0.chance(perMille: 300) }) { throw InjectedFailure() }
         program.journal.onceCalls[number].isFinished = !Task.isCancelled
     }
 }

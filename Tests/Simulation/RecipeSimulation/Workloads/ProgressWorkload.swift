@@ -21,7 +21,7 @@ struct BoardView: Sendable {
 
 /// Workers that report, finish and fail, and a console on every client.
 struct ProgressWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private struct Failure: Error {}
@@ -37,7 +37,7 @@ struct ProgressWorkload: Sendable {
         guard program.journal.work.count < 6, program.chance({ $0.chance(perMille: 300) }) else { return }
         let name = "w\(program.runtime.random())"
         let total = program.chance { $0.between(1...8) }
-        let hasFinished: Void? = await play.impatiently { timeout in
+        let hasFinished: Void? = await play.withRandomInterruption { timeout in
             try await board.withWorker(name, total: total, timeout: timeout) { worker in
                 let number = program.journal.work.count
                 program.journal.work.append(.init(path: place.path, name: name, session: program.journal.session))

@@ -16,7 +16,7 @@ struct RankedTake: Sendable {
 /// Producers and takers of priority queues and delay queues. The last eight bytes of an item are its priority or its
 /// due time.
 struct RankedQueueWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }
@@ -25,7 +25,7 @@ struct RankedQueueWorkload: Sendable {
 
     func run() async {
         guard program.chance({ $0.chance(perMille: 550) }) else {
-            return await program.relieved({ await put(rank: 0) }) { await take() }
+            return await program.withHelperAtEnd({ await put(rank: 0) }) { await take() }
         }
         let now = program.process.wallTime.milliseconds
         await put(rank: program.chance { place.family == .delayQueue ? now + $0.below(600) : $0.between(-3...3) })
@@ -38,7 +38,7 @@ struct RankedQueueWorkload: Sendable {
         let payload = writer.bytes
         let number = program.journal.puts.count
         program.journal.puts.append(.init(path: place.path, payload: payload))
-        let isPut: Void? = await play.impatiently { timeout in
+        let isPut: Void? = await play.withRandomInterruption { timeout in
             if place.family == .delayQueue {
                 try await DelayQueue(play.sessions, at: place.path).put(
                     payload, dueMilliseconds: rank, timeout: timeout)
@@ -53,7 +53,9 @@ struct RankedQueueWorkload: Sendable {
     private func take() async {
         let from = program.newestAnswer
         let isTry = play.isTry()
-        guard let payload = await play.impatiently({ try await take(isTry: isTry, $0) }), let payload else { return }
+        guard let payload = await play.withRandomInterruption({ try await take(isTry: isTry, $0) }), let payload else {
+            return
+        }
         program.journal.takes.append(.init(path: place.path, payloads: [payload]))
         program.journal.rankedTakes.append(
             .init(path: place.path, payload: payload, from: from, wallMilliseconds: program.latestWallMilliseconds))

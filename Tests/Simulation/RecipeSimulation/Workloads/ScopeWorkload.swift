@@ -30,7 +30,7 @@ struct EndedScope: Sendable {
 
 /// Holds as services take them: `withLock`, `whileLeader`, `withLease`, `withSlot` and `consume`.
 struct ScopeWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     private var program: Program { play.program }
@@ -43,7 +43,7 @@ struct ScopeWorkload: Sendable {
 
     func hold() async {
         if play.scenario.removesNodes, program.chance({ $0.chance(perMille: 100) }) { return await removeAnyNode() }
-        _ = await play.impatiently { timeout in
+        _ = await play.withRandomInterruption { timeout in
             let ticket = Ticket()
             do {
                 try await scope(timeout, ticket)

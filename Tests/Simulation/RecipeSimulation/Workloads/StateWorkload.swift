@@ -28,7 +28,7 @@ struct DrawnID: Sendable {
 
 /// Writers of lasting state that may share its path with containers, and a client of another library that makes them.
 struct StateWorkload: Sendable {
-    let play: Play
+    let play: SessionWorkload
     let place: Scenario.Place
 
     /// The name of the lock that the other library's client uses below the lasting node.
@@ -61,7 +61,9 @@ struct StateWorkload: Sendable {
         // A new object does not remember what the path has given out.
         let source = program.chance { $0.chance(perMille: 200) } ? make() : play.objects.object(at: place.path, make)
         let began = program.moment()
-        guard let number = await acknowledging({ await play.impatiently { _ in try await source.ids.next() } }) else {
+        guard
+            let number = await acknowledging({ await play.withRandomInterruption { _ in try await source.ids.next() } })
+        else {
             return
         }
         program.journal.ids.append(
@@ -74,7 +76,7 @@ struct StateWorkload: Sendable {
             play.sessions, at: place.path, options: .init(historyLimit: place.limit == 1 ? 2 : 0))
         let updates = program.chance { $0.chance(perMille: 300) }
         _ = await acknowledging(writing: { $0.value }) {
-            await play.impatiently { _ in
+            await play.withRandomInterruption { _ in
                 updates ? try await configuration.update { _ in value } : try await configuration.publish(value)
             }
         }
@@ -85,7 +87,7 @@ struct StateWorkload: Sendable {
         let semaphore = DistributedSemaphore(play.sessions, at: "/limited", limitAt: place.path, initially: 1)
         // Encoding a number cannot fail.
         _ = await acknowledging(writing: { try? limit.configurationBytes() }) {
-            await play.impatiently { _ in try await semaphore.setLimit(limit) }
+            await play.withRandomInterruption { _ in try await semaphore.setLimit(limit) }
         }
     }
 

@@ -13,8 +13,8 @@ import Testing
     }
 
     /// The epochs 1 and 2 have both begun with an empty history, and have proposed one transaction each.
-    private func brokenRule(_ body: (inout Chronicle) throws -> Void) throws -> String? {
-        var chronicle = Chronicle()
+    private func brokenRule(_ body: (inout GlobalHistory) throws -> Void) throws -> String? {
+        var chronicle = GlobalHistory()
         for epoch: UInt32 in 1...2 {
             try chronicle.begin(epoch: Int64(epoch), leader: 0, history: History.Mark())
             chronicle.propose(Self.history((epoch, 1)).entries[0])

@@ -4,7 +4,7 @@ import ConclaveSimulator
 import Recipes
 
 /// The workload of one client session. Its actors acquire, use and release recipes, while other tasks follow recipes.
-struct Play: Sendable {
+struct SessionWorkload: Sendable {
     let program: Program
     /// A single session, or an `EnsembleClient` that replaces each session with the next.
     let sessions: any SessionSource
@@ -28,7 +28,7 @@ struct Play: Sendable {
             for place in scenario.places { group.addTask { await follow(place) } }
             group.addTask { await beat() }
             if scenario.hasRefusals { group.addTask { await repeatRefusedWrite() } }
-            group.addTask { await lookOnce() }
+            group.addTask { await finalSync() }
             group.addTask { await endInTime() }
             if let ensemble = sessions as? EnsembleClient {
                 // Returns when the process dies.
@@ -79,7 +79,7 @@ struct Play: Sendable {
     }
 
     /// At the end of the run, syncs with the leader, so that every notification up to that state has been delivered.
-    private func lookOnce() async {
+    private func finalSync() async {
         while await program.pause(60_000) {}
         while !isOver {
             await program.rest()
@@ -89,7 +89,7 @@ struct Play: Sendable {
             // A client that returns under the name of a killed client begins only after the old session has ended, so
             // retry until its work is done.
             guard await hasCarriedOutAll(), await hasFinishedAgreements(), !client.state.isOver else { continue }
-            program.journal.lastLook = look
+            program.journal.finalSyncZxid = look
             // If this session ends, look again with the next one.
             for await state in client.states where state.isOver { break }
         }
@@ -189,7 +189,8 @@ struct Play: Sendable {
     /// Runs an attempt that its caller sometimes abandons, through a timeout or through cancellation.
     ///
     /// - Returns: `nil` if the attempt failed.
-    func impatiently<Value: Sendable>(_ attempt: @escaping @Sendable (Duration?) async throws -> Value) async -> Value?
+    func withRandomInterruption<Value: Sendable>(_ attempt: @escaping @Sendable (Duration?) async throws -> Value) async
+        -> Value?
     {
         guard scenario.limitsEveryWait || program.chance({ $0.chance(perMille: scenario.withdrawsPerMille) }) else {
             return await judged { try await attempt(nil) }

@@ -56,7 +56,7 @@ private struct Party: AgreementParticipant {
     private func work() async throws {
         await program.pause(program.chance { $0.magnitude(1...($0.chance(perMille: 50) ? 2_000 : 30)) })
         try Task.checkCancellation()
-        if program.chance({ $0.chance(perMille: 30) }) { throw Reluctance() }
+        if program.chance({ $0.chance(perMille: 30) }) { throw InjectedFailure() }
     }
 
     private func note(_ kind: ChangeStep.Kind, _ change: ProposedChange<String>) {
@@ -64,7 +64,7 @@ private struct Party: AgreementParticipant {
     }
 }
 
-extension Play {
+extension SessionWorkload {
     /// Returns the names of the participants. If there are more clients than names, some clients stand by for others.
     private func names(at place: Scenario.Place) -> [String] {
         (0..<min(scenario.clients, place.meeting)).map { "p\($0)" }
@@ -83,7 +83,7 @@ extension Play {
         await dismiss(at: place.path + "/participants/" + names[0])
         let (id, timeout) = ("c\(program.runtime.random())", program.chance { $0.magnitude(50...3_000) })
         let agreement = Agreement<String>(sessions, at: place.path)
-        let decision = await impatiently { _ in
+        let decision = await withRandomInterruption { _ in
             try await agreement.propose("\(timeout)", id: id, to: names, timeout: .milliseconds(timeout))
         }
         // A coordinator that has given up waits, so that it does not flood the participants with more changes.

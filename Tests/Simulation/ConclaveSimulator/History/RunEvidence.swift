@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// Everything that is known at the end of a run. Clients that check more than requests and answers get it to judge.
-package struct Testimony<Client: SimulatedClient> {
+package struct RunEvidence<Client: SimulatedClient> {
     package struct Witness {
         package let record: ClientRecord<Client.Model.Request, Client.Model.Response, Client.Model.WatchKey>
         package let journal: Client.Journal

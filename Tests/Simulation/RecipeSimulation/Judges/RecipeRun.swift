@@ -4,7 +4,7 @@ import ConclaveSimulator
 import Recipes
 
 /// All data of one run that the recipe judges examine.
-struct RecipeCase {
+struct RecipeRun {
     typealias Hold = RecipeJournal.Hold
 
     let scenario: Scenario
@@ -20,7 +20,7 @@ struct RecipeCase {
     /// For each path, the sessions whose watch on that node has fired. The order of this dictionary is never used.
     let told: [String: Set<SessionID>]
 
-    init(_ testimony: Testimony<RecipeClient>, _ scenario: Scenario) {
+    init(_ testimony: RunEvidence<RecipeClient>, _ scenario: Scenario) {
         self.scenario = scenario
         history = RecipeHistory(testimony, neighbours: scenario.neighbours)
         faults = testimony.faults

@@ -3,13 +3,13 @@ import ConclaveCore
 /// A harness for one server without a cluster. The caller chooses the server's next input, and delivers its bytes.
 ///
 /// The harness is deterministic: equal benches and equal inputs give equal outputs.
-package struct Bench<Server: SimulatedServer> {
+package struct SimulatedServerHarness<Server: SimulatedServer> {
     /// The inputs of the server. Its connections are called lines, and are numbered from 0 at each start.
     package enum Input: Hashable, Sendable {
         case start
         /// The server loses power, and with it everything that was not synced.
         case crash
-        /// The server accepts a connection, whose line number is the present ``Bench/lineCount``.
+        /// The server accepts a connection, whose line number is the present ``SimulatedServerHarness/lineCount``.
         case accepted(Port)
         case dialled(line: Int, succeeded: Bool)
         case received([UInt8], line: Int)
@@ -85,7 +85,7 @@ package struct Bench<Server: SimulatedServer> {
         world.time = (Int64(starts) * 3_600_000 + uptimeMilliseconds) * 1_000_000
         world.checkers = [Recorder()]
         world.lines = [Line](repeating: Line(), count: lineCount)
-        world.ends = [LineEnd](repeating: LineEnd(state: .open), count: lineCount * 2)
+        world.ends = [ConnectionEnd](repeating: ConnectionEnd(state: .open), count: lineCount * 2)
         return world
     }
 

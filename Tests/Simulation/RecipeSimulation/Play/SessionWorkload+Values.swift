@@ -5,7 +5,7 @@ import Recipes
 
 /// The workloads that change what other clients follow: counters, values, sets of values, trees, commands and
 /// registrations.
-extension Play {
+extension SessionWorkload {
     /// Adds to a counter. Each addition has its own amount, by which it is recognised in the counter's history.
     func count(_ place: Scenario.Place) async {
         let number = program.journal.additions.count
@@ -16,7 +16,7 @@ extension Play {
         let change = await StateWorkload(play: self, place: place).acknowledging(writing: {
             CounterBlock.encode($0.after)
         }) {
-            await impatiently { try await counter.add(amount, timeout: $0) }
+            await withRandomInterruption { try await counter.add(amount, timeout: $0) }
         }
         program.journal.additions[number].change = change
         program.journal.additions[number].isOver = true
@@ -37,7 +37,7 @@ extension Play {
         program.journal.publications.append(.init(path: place.path, value: value, expected: expected))
         let configuration = SharedConfiguration<[UInt8]>(
             sessions, at: place.path, options: .init(historyLimit: place.historyLimit))
-        let revision = await impatiently { _ in try await configuration.publish(value, expecting: expected) }
+        let revision = await withRandomInterruption { _ in try await configuration.publish(value, expecting: expected) }
         program.journal.publications[number].zxid = revision?.zxid
     }
 
@@ -92,7 +92,9 @@ extension Play {
         let data = unique()
         program.journal.orders.append(.init(path: place.path, data: data))
         let channel = CommandChannel(sessions, at: place.path)
-        program.journal.orders[number].number = await impatiently { try await channel.publish(data, timeout: $0) }
+        program.journal.orders[number].number = await withRandomInterruption {
+            try await channel.publish(data, timeout: $0)
+        }
     }
 
     /// Occasionally removes a registration, as an operator might.

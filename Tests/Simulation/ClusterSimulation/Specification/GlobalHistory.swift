@@ -4,7 +4,7 @@ import ConclaveSimulator
 /// Every epoch, proposal and delivered transaction of a run, and the model's invariants over them.
 ///
 /// Nothing is forgotten when a server crashes, so the invariants hold across time and not only within one state.
-struct Chronicle: Hashable, Sendable {
+struct GlobalHistory: Hashable, Sendable {
     struct Epoch: Hashable, Sendable {
         let number: Int64
         /// The model's `epochLeader`.

@@ -32,9 +32,9 @@ struct JobRun: Sendable {
 }
 
 /// The error with which a job or a participant fails at random.
-struct Reluctance: Error {}
+struct InjectedFailure: Error {}
 
-extension Play {
+extension SessionWorkload {
     /// Runs a scheduler, which is stopped and restarted now and then. At the end it runs until nothing is overdue.
     func keepSchedule(_ place: Scenario.Place) async throws {
         let setting = ScheduleSetting(place)
@@ -43,7 +43,7 @@ extension Play {
             missed: setting.missed, overrun: setting.overrun, attempts: setting.attempts)
         await program.busy {
             while !program.isFinishing, !isOver {
-                _ = await impatiently { patience in
+                _ = await withRandomInterruption { patience in
                     try await schedule.run(until: { await program.pause(patience?.wholeMilliseconds ?? 60_000) }) {
                         try await work($0, place)
                     }
@@ -71,7 +71,7 @@ extension Play {
             }
         }
         program.journal.runs[number].hasEnded = true
-        if program.chance({ $0.chance(perMille: 100) }) { throw Reluctance() }
+        if program.chance({ $0.chance(perMille: 100) }) { throw InjectedFailure() }
     }
 
     /// Returns once every time that was due at the moment of the call has been handled.

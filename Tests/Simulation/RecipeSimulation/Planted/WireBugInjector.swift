@@ -6,9 +6,9 @@ import Recipes
 /// recipe.
 ///
 /// The product has no switch for bugs, so only what it receives and sends can be changed.
-struct Meddler: Sendable {
+struct WireBugInjector: Sendable {
     /// A request as the client meant it and as the server got it.
-    private struct Asked: Sendable {
+    private struct PendingRequest: Sendable {
         let xid: Int32
         let meant: ClientRequest
         let sent: ClientRequest
@@ -18,8 +18,8 @@ struct Meddler: Sendable {
     private var questions = FrameDecoder()
     private var answers = FrameDecoder()
     private var isIntroduced = false
-    private var isGreeted = false
-    private var asked = RingBuffer<Asked>()
+    private var sawConnectResponse = false
+    private var asked = RingBuffer<PendingRequest>()
 
     // The following fields hold what the meddler remembers of the session. Its dictionaries are only used for lookups.
     private var session = SessionID.none
@@ -47,7 +47,7 @@ struct Meddler: Sendable {
         while let lost = asked.popFirst() { doubtful.formUnion(Self.changed(by: lost.meant)) }
         questions = FrameDecoder()
         answers = FrameDecoder()
-        (isIntroduced, isGreeted) = (false, false)
+        (isIntroduced, sawConnectResponse) = (false, false)
     }
 
     // MARK: To the server
@@ -67,7 +67,7 @@ struct Meddler: Sendable {
                 continue
             }
             let changed = changed(request)
-            if header.xid > 0 { asked.append(Asked(xid: header.xid, meant: request, sent: changed)) }
+            if header.xid > 0 { asked.append(PendingRequest(xid: header.xid, meant: request, sent: changed)) }
             writer.writeRequestFrame(xid: header.xid, changed)
         }
         return writer.bytes
@@ -87,7 +87,8 @@ struct Meddler: Sendable {
         case (.writesBlindly, .setData(let path, let data, _)), (.abortsBlindly, .setData(let path, let data, _)):
             return .setData(path: path, data: data, version: -1)
         case (.takesWakingForDone, .exists(let path, watch: false)) where path.text.hasSuffix("/done"):
-            return exchange(&wasWoken, with: false) ? .exists(path: NodePath(Play.beatPath), watch: false) : request
+            return exchange(&wasWoken, with: false)
+                ? .exists(path: NodePath(SessionWorkload.beatPath), watch: false) : request
         case (.listsWithoutWatch, .getChildren2(let path, _, _)): return .getChildren2(path: path, watch: false)
         case (.readsWithoutWatch, .getData(let path, _)): return .getData(path: path, watch: false)
         case (.cleansOnce, .delete(let path, _)): return doubtful.contains(path.text) ? Self.nothing : request
@@ -149,8 +150,8 @@ struct Meddler: Sendable {
         var writer = ByteWriter()
         while let frame = try? answers.nextFrame() {
             var reader = ByteReader(answers.buffer, in: frame)
-            guard isGreeted else {
-                isGreeted = true
+            guard sawConnectResponse else {
+                sawConnectResponse = true
                 guard var greeting = try? ConnectResponse(from: &reader) else { continue }
                 session = greeting.session
                 if bug == .overstaysWindow { greeting.timeoutMilliseconds *= 3 }
@@ -191,7 +192,7 @@ struct Meddler: Sendable {
         writer.writeEventFrame(type: event.type, path: path, zxid: zxid)
     }
 
-    private mutating func learn(_ asked: Asked, _ body: ReplyBody) {
+    private mutating func learn(_ asked: PendingRequest, _ body: ReplyBody) {
         switch (asked.sent, body) {
         case (_, .created(let path, _)), (.create, .path(let path)): made.insert(path)
         case (_, .multi(let results)): for case .created(let path, _) in results { made.insert(path) }
@@ -202,7 +203,7 @@ struct Meddler: Sendable {
         }
     }
 
-    private mutating func change(_ body: inout ReplyBody, _ error: inout ZooKeeperError.Code, _ asked: Asked) {
+    private mutating func change(_ body: inout ReplyBody, _ error: inout ZooKeeperError.Code, _ asked: PendingRequest) {
         if asked.meant != asked.sent, asked.sent == Self.nothing {
             if case .sync(let path) = asked.meant { body = .path(path.text) } else { body = .none }
             return

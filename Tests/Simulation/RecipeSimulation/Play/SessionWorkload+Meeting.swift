@@ -4,12 +4,12 @@ import ConclaveSimulator
 import Recipes
 
 /// The workloads in which clients wait for each other: barriers, gates and latches.
-extension Play {
+extension SessionWorkload {
     // MARK: Barriers
 
     func meet(_ place: Scenario.Place) async {
         let path = place.parents[min(place.parents.count - 1, Int(program.trueMilliseconds / 250))]
-        await program.relieved({ await accompany(place) { await enter(place, at: path, isPatient: true) } }) {
+        await program.withHelperAtEnd({ await accompany(place) { await enter(place, at: path, isPatient: true) } }) {
             await enter(place, at: path, isPatient: false)
         }
     }
@@ -38,7 +38,7 @@ extension Play {
     }
 
     func pass(_ place: Scenario.Place) async {
-        await program.relieved({ await accompany(place) { await pass(place, isPatient: true) } }) {
+        await program.withHelperAtEnd({ await accompany(place) { await pass(place, isPatient: true) } }) {
             await pass(place, isPatient: false)
         }
     }
@@ -70,7 +70,7 @@ extension Play {
                 throw error
             }
         }
-        return isPatient ? await judged { try await noting(nil) } : await impatiently(noting)
+        return isPatient ? await judged { try await noting(nil) } : await withRandomInterruption(noting)
     }
 
     /// Runs enough extra members to open the barrier. They are cancelled once no client is waiting. One extra member is
@@ -92,7 +92,7 @@ extension Play {
         } else if dice < 60 {
             _ = await judged { try await gate.open() }
         } else {
-            await program.relieved({ _ = await judged { try await gate.open() } }) {
+            await program.withHelperAtEnd({ _ = await judged { try await gate.open() } }) {
                 await wait(at: place) { try await gate.pass(timeout: $0) }
             }
         }
@@ -101,7 +101,9 @@ extension Play {
     func useLatch(_ place: Scenario.Place) async {
         let latch = CountDownLatch(sessions, at: place.path, count: place.meeting)
         guard program.chance({ $0.chance(perMille: 600) }) else {
-            return await program.relieved({ for _ in 0..<place.meeting { await countDown(latch, place, as: nil) } }) {
+            return await program.withHelperAtEnd({
+                for _ in 0..<place.meeting { await countDown(latch, place, as: nil) }
+            }) {
                 await wait(at: place) { try await latch.wait(timeout: $0) }
             }
         }
@@ -123,7 +125,7 @@ extension Play {
 
     private func wait(at place: Scenario.Place, _ wait: @escaping @Sendable (Duration?) async throws -> Void) async {
         let from = program.lastAnswer
-        guard await impatiently(wait) != nil else { return }
+        guard await withRandomInterruption(wait) != nil else { return }
         program.journal.waits.append(.init(path: place.path, from: from, until: program.lastAnswer))
     }
 }

@@ -4,7 +4,7 @@ import ConclaveSimulator
 import Recipes
 
 /// The workloads that acquire a hold, use it, and then hand it over or release it.
-extension Play {
+extension SessionWorkload {
     func lock(_ place: Scenario.Place) async {
         let isTry = isTry()
         let permits = program.chance { 1 + $0.index(below: place.limit) }
@@ -36,8 +36,10 @@ extension Play {
         // The version of its node tells the holders of a first-come lock apart, so that node is lasting state.
         let grant =
             place.family == .firstCome
-            ? await StateWorkload(play: self, place: place).acknowledging { await impatiently(acquire) ?? nil }
-            : await impatiently(acquire) ?? nil
+            ? await StateWorkload(play: self, place: place).acknowledging {
+                await withRandomInterruption(acquire) ?? nil
+            }
+            : await withRandomInterruption(acquire) ?? nil
         guard let grant else { return }
         await keep(grant.hold, place, resources: place.family == .multiLock ? members : nil) { _ in
             await grant.release()
@@ -55,7 +57,7 @@ extension Play {
     func takeNumber(_ place: Scenario.Place) async {
         let isTry = isTry()
         let slots = WorkerSlots(sessions, at: place.path, count: place.limit)
-        let slot = await impatiently { timeout in
+        let slot = await withRandomInterruption { timeout in
             isTry ? try await slots.tryAcquire() : try await slots.acquire(timeout: timeout)
         }
         guard let slot, let slot else { return }
@@ -67,7 +69,7 @@ extension Play {
     func lead(_ place: Scenario.Place) async {
         let isTry = isTry()
         let election = MasterElection(sessions, at: place.path)
-        let term = await impatiently { timeout in
+        let term = await withRandomInterruption { timeout in
             isTry ? try await election.tryCampaign() : try await election.campaign(timeout: timeout)
         }
         guard let term, let term else { return }
@@ -107,7 +109,7 @@ extension Play {
         let name = stays ? "stays-\(program.runtime.random())" : "m\(program.chance { $0.index(below: place.limit) })"
         let isTry = isTry()
         let group = Group(sessions, at: place.path)
-        let member = await impatiently { try await group.join(as: name, timeout: isTry ? .zero : $0) }
+        let member = await withRandomInterruption { try await group.join(as: name, timeout: isTry ? .zero : $0) }
         guard let member, let incarnation = member.incarnation else { return }
         var holding = Holding(
             path: place.path, nodes: [member.path], token: incarnation, isShared: false, resources: [member.path],

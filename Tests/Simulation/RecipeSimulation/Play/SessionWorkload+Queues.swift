@@ -4,18 +4,18 @@ import ConclaveSimulator
 import Recipes
 
 /// Producers, takers and consumers of queues.
-extension Play {
+extension SessionWorkload {
     func queue(_ place: Scenario.Place) async {
         let queue = queue(at: place)
         let isTry = isTry()
         let dice = program.chance { $0.below(100) }
         // In a run of scopes, the consumers run as separate tasks, so the actors only produce.
         if dice < 50 || scenario.situation == .scoped {
-            await program.relieved({ await makeRoom(place, queue) }) { await put(place, queue, isTry: isTry) }
+            await program.withHelperAtEnd({ await makeRoom(place, queue) }) { await put(place, queue, isTry: isTry) }
         } else if dice < 75 {
             let count = program.chance { 1 + $0.index(below: place.limit) }
-            let items = await program.relieved({ await relieve(place, queue) }) {
-                await impatiently { timeout in
+            let items = await program.withHelperAtEnd({ await relieve(place, queue) }) {
+                await withRandomInterruption { timeout in
                     isTry
                         ? try await queue.tryTake().map { [$0] } ?? []
                         : try await queue.take(upTo: count, timeout: timeout)
@@ -43,7 +43,7 @@ extension Play {
         let payload = writer.bytes
         let number = program.journal.puts.count
         program.journal.puts.append(.init(path: place.path, payload: payload))
-        let isPut = await impatiently { timeout -> Bool in
+        let isPut = await withRandomInterruption { timeout -> Bool in
             if isTry { return try await queue.tryPut(payload) }
             try await queue.put(payload, timeout: timeout)
             return true
@@ -52,8 +52,8 @@ extension Play {
     }
 
     private func consume(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>, isTry: Bool) async {
-        let delivery = await program.relieved({ await relieve(place, queue) }) {
-            await impatiently { timeout in
+        let delivery = await program.withHelperAtEnd({ await relieve(place, queue) }) {
+            await withRandomInterruption { timeout in
                 isTry ? try await queue.tryReceive() : try await queue.receive(timeout: timeout)
             }
         }

@@ -6,7 +6,7 @@ import ConclaveTree
 import ConclaveWire
 
 /// The state that the planted bugs of servers need.
-struct Mischief: Sendable {
+struct PlantedBugState: Sendable {
     private var count: UInt64 = 0
     /// For each connection, the start of a snapshot, buffered until it includes all sessions. It is empty afterwards.
     private var beginnings: [LinkID: [UInt8]] = [:]
@@ -83,13 +83,13 @@ extension ReplicaServer {
         case (.commitsAtOnce, .commit): return []
         case (.givesNoSignOfLife, .ping) where packet.zxid == QuorumPacket.noZxid: return []
         case (.changesProposals, .proposal):
-            guard mischief.onceIn(50), var body = packet.data, body.count > 40 else { break }
+            guard plantedBugState.onceIn(50), var body = packet.data, body.count > 40 else { break }
             // Flip a bit of the leader's timestamp, which must be the same on every server.
             body[27] ^= 1
             packet.data = body
         case (.revivesSessions, .revalidate):
             if let data = packet.data, data.count >= 9 { packet.data = Array(data[..<8]) + [1] }
-        case (.forwardsTwice, .request): if mischief.onceIn(20) { return [packet, packet] }
+        case (.forwardsTwice, .request): if plantedBugState.onceIn(20) { return [packet, packet] }
         case (.tellsLongerTimeout, .request): packet.data = packet.data.map { lowered(request: $0) }
         case (.electsTheStale, .ackEpoch):
             packet.zxid = .zero
@@ -106,7 +106,7 @@ extension ReplicaServer {
         guard let session = try? reader.readInt64(), let header = try? RequestHeader(from: &reader),
             header.operation == .createSession, let timeout = try? reader.readInt32()
         else { return bytes }
-        mischief.negotiated[SessionID(rawValue: session)] = timeout
+        plantedBugState.negotiated[SessionID(rawValue: session)] = timeout
         var writer = ByteWriter()
         writer.writeRaw(bytes[..<16])
         writer.writeInt32(min(timeout, 1_000))
@@ -116,7 +116,7 @@ extension ReplicaServer {
     /// Changes the timeout in a connect response, whose layout is length | version | timeout ….
     mutating func tampered(greeting bytes: [UInt8]) -> [UInt8] {
         guard planted == .tellsLongerTimeout, let session = ConnectResponse(beginning: bytes)?.session,
-            let timeout = mischief.negotiated.removeValue(forKey: session)
+            let timeout = plantedBugState.negotiated.removeValue(forKey: session)
         else { return bytes }
         var writer = ByteWriter()
         writer.writeRaw(bytes[..<8])
@@ -128,9 +128,9 @@ extension ReplicaServer {
     /// Answers a request to resume a session from the local tree, without restarting the session's timeout.
     /// - Returns: the bytes that the machine gets now.
     mutating func answerEarly(_ bytes: [UInt8], on id: ConnectionID, _ link: Link, _ world: inout World) -> [UInt8] {
-        if let held = mischief.heldConnects.removeValue(forKey: id) { return held + bytes }
+        if let held = plantedBugState.heldConnects.removeValue(forKey: id) { return held + bytes }
         var reader = ByteReader(Array(bytes.dropFirst(4)))
-        guard ungreeted.contains(id), replica?.servingRole.hasQuorum == true,
+        guard awaitingConnectResponse.contains(id), replica?.servingRole.hasQuorum == true,
             let request = try? ConnectRequest(from: &reader), let timeout = replica?.tree.sessions[request.session]
         else { return bytes }
         var writer = ByteWriter()
@@ -138,9 +138,9 @@ extension ReplicaServer {
             ConnectResponse(
                 timeoutMilliseconds: timeout, session: request.session, password: request.password, readOnly: false))
         world.send(writer.bytes, on: link)
-        ungreeted.remove(id)
-        mischief.heldConnects[id] = bytes
-        mischief.answeredEarly.insert(id)
+        awaitingConnectResponse.remove(id)
+        plantedBugState.heldConnects[id] = bytes
+        plantedBugState.answeredEarly.insert(id)
         return []
     }
 
@@ -153,8 +153,8 @@ extension ReplicaServer {
     /// Changes a part of a snapshot that is sent to a learner.
     mutating func tampered(snapshot bytes: [UInt8], for link: LinkID) -> [UInt8] {
         switch planted {
-        case .losesSnapshotSlice: return mischief.onceIn(3) && bytes != SnapshotEncoder.streamEnd ? [] : bytes
-        case .streamsWithoutSessions: return mischief.dropSessions(bytes, for: link)
+        case .losesSnapshotSlice: return plantedBugState.onceIn(3) && bytes != SnapshotEncoder.streamEnd ? [] : bytes
+        case .streamsWithoutSessions: return plantedBugState.dropSessions(bytes, for: link)
         default: return bytes
         }
     }
@@ -173,8 +173,8 @@ extension ReplicaServer {
             let xid = (try? reader.readInt32()) ?? 0
             // The answer to a connect request has no xid; it begins with 0.
             let isEvent = xid == ReservedXid.notification && body.count > 16
-            if isEvent, planted == .losesEvents, mischief.onceIn(10) { continue }
-            if xid > 0, planted == .namesNewerState, mischief.onceIn(40) { body[11] &+= 1 }
+            if isEvent, planted == .losesEvents, plantedBugState.onceIn(10) { continue }
+            if xid > 0, planted == .namesNewerState, plantedBugState.onceIn(40) { body[11] &+= 1 }
             let isLate = isEvent && planted == .sendsEventsLate
             var writer = ByteWriter()
             writer.writeBuffer(body)
@@ -185,7 +185,7 @@ extension ReplicaServer {
     }
 
     mutating func endSessionEarly(_ world: borrowing World) {
-        guard planted == .endsSessionsEarly, mischief.onceIn(20) else { return }
+        guard planted == .endsSessionsEarly, plantedBugState.onceIn(20) else { return }
         guard let session = replica?.tree.sessions.keys.min() else { return }
         _ = replica?.expire(session, at: Self.moment(world, planted))
     }

@@ -5,7 +5,7 @@ import ConclaveWire
 
 /// Pads a client's requests to about the size limits: slightly below them, at them and above them. Only runs that test
 /// limits use it.
-struct Stretch: Sendable {
+struct RequestPadding: Sendable {
     /// The length above which some server of the run may refuse a request.
     let limit: Int
     /// The credentials that the client presents on each connection, and that the server copies into the ACLs of nodes.

@@ -7,7 +7,7 @@ import Foundation
 /// One connection, with its unsent bytes, its received bytes, and the send time of each request in flight.
 ///
 /// Replies come in the order of their requests, so a ring of send times is enough to compute every latency.
-final class Lane {
+final class LoadConnection {
     let index: Int
     let socket: Socket
     private(set) var interest: Interest = .readable

@@ -4,7 +4,7 @@ import ConclaveSimulator
 import Recipes
 
 /// The tasks that follow a recipe, or take part in it, for as long as the session lives.
-extension Play {
+extension SessionWorkload {
     func follow(_ place: Scenario.Place) async {
         _ = await judged {
             switch place.family {

@@ -101,7 +101,9 @@ package struct WorkloadClient: SimulatedClient {
         planted = setup.planted
         usesLasting = Self.usesLastingWatches(world)
         let hasPhysics = world.options.physics != nil
-        paceMilliseconds = world.random.magnitude(hasPhysics ? 80...2_000 : 1...100)
+        // A run with rollouts has six hosts and is about their members, so its clients send fewer requests.
+        let paces: ClosedRange<Int64> = hasPhysics ? 80...2_000 : world.options.hasRollouts ? 20...200 : 1...100
+        paceMilliseconds = world.random.magnitude(paces)
         depthLimit = Int(world.random.magnitude(1...16))
         var options = SessionOptions()
         options.timeoutMilliseconds = Int32(world.random.between(400...4_000))

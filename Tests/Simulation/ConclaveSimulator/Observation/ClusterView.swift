@@ -170,7 +170,7 @@ package struct ClusterView: Sendable {
     }
 
     /// Forgets the sessions that a killed client believed to be alive.
-    mutating func killedClients(client: Int) { holds = holds.filter { $0.value.client != client } }
+    mutating func recordEnd(client: Int) { holds = holds.filter { $0.value.client != client } }
 
     mutating func crashed(_ server: Int) {
         servers[server].applied = nil

@@ -30,5 +30,5 @@ package struct Judge: Sendable {
     mutating func gaveUpData(server: Int) { view.servers[server].owed = HistoryTree.root }
 
     /// Records that a client is gone and no longer relies on any session.
-    package mutating func ended(client: Int) { view.killedClients(client: client) }
+    package mutating func ended(client: Int) { view.recordEnd(client: client) }
 }

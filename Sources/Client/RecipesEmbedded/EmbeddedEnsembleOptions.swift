@@ -11,7 +11,7 @@ public struct EmbeddedEnsembleOptions: Sendable {
         /// `shop-1.shop`. If the members are numbered consecutively and the host name has a higher number, the replica
         /// is a ``client``. Any other host name is an error.
         case automatic
-        /// The replica is the member with this entry in the list. A name that is not listed is an error.
+        /// The replica is the member with this entry in the list. An unlisted name is an error, except in a former member.
         case member(String)
         /// The replica runs no server, and connects to the members.
         case client

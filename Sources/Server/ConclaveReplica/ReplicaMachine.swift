@@ -301,7 +301,7 @@ package struct ReplicaMachine: Sendable {
             }
             guard member.met(id, of: server), !member.storage.isStopping else { break }
             leave("stopped serving: the history of server \(server) has replaced the history of this server")
-        case .polled(let report, let link): keeper?.asked(by: report, on: link, &member)
+        case .polled(let report, let link): restart(with: keeper?.asked(by: report, on: link, &member))
         case .repair(let message, let server): healing.received(message, from: server, &member)
         case .lookingSeen(let server):
             let delay = 3 * member.elector.roundTripMilliseconds + member.diskAllowanceMilliseconds
@@ -360,9 +360,12 @@ package struct ReplicaMachine: Sendable {
 
     private mutating func answered(_ bytes: Span<UInt8>, on link: LinkID) {
         let synced = syncedServers
-        guard !member.storage.isStopping, let roster = keeper?.received(bytes, on: link, synced: synced, &member) else {
-            return
-        }
+        guard !member.storage.isStopping else { return }
+        restart(with: keeper?.received(bytes, on: link, synced: synced, &member))
+    }
+
+    private mutating func restart(with roster: MemberRoster?) {
+        guard let roster, !member.storage.isStopping else { return }
         stop()
         member.actions.append(.restart(roster))
     }

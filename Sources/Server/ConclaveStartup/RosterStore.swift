@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveStorage
+import ConclaveWire
 
 /// Keeps the ``MemberRoster`` in the data directory of an embedded replica. The caller must hold the directory's lock.
 package struct RosterStore<D: Disk> {
@@ -23,6 +24,7 @@ package struct RosterStore<D: Disk> {
     /// Decides how the replica starts, and makes that decision durable. A replica whose server has left the ensemble
     /// first sets its data aside. After a crash at any step, the next call completes the work.
     package mutating func start(_ desired: DesiredMembers) throws(StorageError) -> MemberRoster.Start {
+        let isRestored = try removeRosterFromBeforeRestore()
         let stored = try read()
         if stored?.hasLeft == true {
             _ = try files.prepare()
@@ -31,11 +33,28 @@ package struct RosterStore<D: Disk> {
             setAsideIn = folders
         }
         // Only an assumed roster needs the data to tell whether it has been in force.
-        let hasJoined = stored?.isAssumed == true ? try files.hasJoined() : false
+        let hasJoined = stored?.isAssumed == true && !isRestored ? try files.hasJoined() : false
         let owner = hasJoined ? try files.owner().map(ServerID.init(rawValue:)) : nil
         let start = MemberRoster.start(desired, stored: stored, hasJoined: hasJoined, owner: owner)
         if case .server(_, let roster) = start, roster != stored { try save(roster) }
         return start
+    }
+
+    /// Makes restored data begin with the desired members, as it does on an empty volume. If some copies kept an earlier
+    /// roster, both lists could have a majority.
+    ///
+    /// - Returns: whether the data is still as a restore has written it.
+    private mutating func removeRosterFromBeforeRestore() throws(StorageError) -> Bool {
+        guard let history = try files.restoredHistory() else { return false }
+        var volume = Volume(disk: files.disk)
+        defer { files.disk = volume.disk }
+        let (folder, mark) = (PathText.join(directory, FileName.versionDirectory), Array("\(history.rawValue)".utf8))
+        guard try volume.readSmallFile(PathText.join(folder, FileName.relisted)) != mark else { return true }
+        let path = PathText.join(directory, Self.fileName)
+        if try volume.exists(path) { try volume.remove(path) }
+        try volume.synchronizeDirectory(directory)
+        try volume.publish(mark, as: FileName.relisted, in: folder)
+        return true
     }
 
     /// Replaces the stored roster atomically and durably.

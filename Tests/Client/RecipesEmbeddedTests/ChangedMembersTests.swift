@@ -62,6 +62,21 @@ struct ChangedMembersTests {
         }
     }
 
+    @Test("A member whose new ports overlap its old ones fails to start, and starts again with the old list")
+    func overlappingPorts() async throws {
+        try await Replicas.run { replicas in
+            try await replicas.startAll()
+            await replicas.stop(0)
+            let old = replicas.members[0]
+            replicas.members[0] = old.dropLast(port(old).count) + String(try #require(Int(port(old))) - 1)
+            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0) }
+            #expect(error?.message.contains("overlap") == true, "\(String(describing: error))")
+            replicas.members[0] = old
+            try await replicas.start(0)
+            try await replicas.untilReady()
+        }
+    }
+
     @Test("A replica with a shorter member list keeps the stored list, and reports the member that disagrees")
     func wrongList() async throws {
         try await Replicas.run { replicas in

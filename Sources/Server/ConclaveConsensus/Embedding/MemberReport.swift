@@ -7,7 +7,8 @@ import ConclaveWire
 ///
 /// ```
 /// int length | int 104 | 36 zeros | long id | string entry | string desired entries, separated by commas
-/// | string list | long cluster id, 0 for none | boolean isAssumed | boolean isSettled | what later releases add
+/// | string list | long cluster id, 0 for none | boolean isAssumed | boolean isSettled | boolean hasData
+/// | what later releases add
 /// ```
 package struct MemberReport: Equatable, Sendable {
     /// The limit on a message's size. Two lists of the longest host names need half of it.
@@ -25,6 +26,8 @@ package struct MemberReport: Equatable, Sendable {
     package var isAssumed = false
     /// Whether the sender leads or follows, and knows of no proposed list.
     package var isSettled = false
+    /// Whether the sender has a history. Without one, its list may be left over from before a restore.
+    package var hasData = true
 
     package init(server: EnsembleMember, desired: [PeerAddress], list: EnsembleConfiguration) {
         self.server = server
@@ -44,6 +47,7 @@ package struct MemberReport: Equatable, Sendable {
         writer.writeInt64(clusterID?.rawValue ?? 0)
         writer.writeBool(isAssumed)
         writer.writeBool(isSettled)
+        writer.writeBool(hasData)
         writer.closeLength(at: start)
         return writer.bytes
     }
@@ -65,6 +69,6 @@ package struct MemberReport: Equatable, Sendable {
         let text = try reader.readText("list")
         do { list = try EnsembleConfiguration(embedded: text) } catch { throw .invalid("a list of members: \(error)") }
         clusterID = ClusterID(rawValue: try reader.readInt64())
-        (isAssumed, isSettled) = (try reader.readBool(), try reader.readBool())
+        (isAssumed, isSettled, hasData) = (try reader.readBool(), try reader.readBool(), try reader.readBool())
     }
 }

@@ -66,7 +66,11 @@ package struct MemberSurvey: Sendable {
     ///
     /// - Parameter hasLeader: whether the server leads or follows. It then learns new lists from its leader.
     package func restart(from roster: MemberRoster, hasLeader: Bool) -> MemberRoster? {
-        if !hasLeader, let newer = newerList { return roster.learning(newer) }
+        if !hasLeader, let newer = newerList {
+            // An id without data is worth nothing, and may come from another history.
+            return own.hasData
+                ? roster.learning(newer) : MemberRoster(newer, server: newer.member(at: own.server.entry))
+        }
         let id = own.server.id
         guard list.member(id) == nil, roster.pending?.member(id) == nil, desired.ownMember(in: list)?.id != id else {
             return nil
@@ -80,9 +84,10 @@ package struct MemberSurvey: Sendable {
     private var newerList: EnsembleConfiguration? {
         answers.filter { answer in
             let report = answer.report
-            guard !report.isAssumed, own.isAssumed ? report.list != list : report.list.version > list.version else {
-                return false
-            }
+            guard !report.isAssumed, report.hasData, report.list != list else { return false }
+            // A restore begins the versions anew, so a server without data believes any server that has a leader.
+            if !own.hasData, report.isSettled { return true }
+            guard own.isAssumed || report.list.version > list.version else { return false }
             // A wrong entry may lead to another ensemble with the same secret.
             return own.clusterID == nil || own.clusterID == report.clusterID
                 || report.clusterID == nil && list.member(at: answer.entry) != nil

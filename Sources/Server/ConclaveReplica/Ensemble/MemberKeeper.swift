@@ -5,7 +5,8 @@ import ConclaveWire
 /// Brings the members of an embedded ensemble in line with the desired ones. It runs the ``MemberPoll``, and carries
 /// out what the ``MemberSurvey`` decides.
 ///
-/// A server that has a leader and the members that it desires asks nobody.
+/// A server that has a leader and the members that it desires is at rest. It asks nobody, except that the leader asks
+/// its missing members.
 struct MemberKeeper: Sendable {
     /// The limit on unlisted servers that are remembered. Two rollouts can each have a whole list of newcomers.
     private static let guestLimit = 2 * DesiredMembers.limit
@@ -52,7 +53,9 @@ struct MemberKeeper: Sendable {
         let list = member.membership.configuration
         explain(survey(member).change(synced: synced), &member)
         let isAtRest = member.server.role.hasQuorum && desired.isMet(by: list) && list.isVoter(server.id)
-        poll.beginRound(asking: isAtRest ? [] : MemberSurvey.entries(toAskAs: server.id, in: list, desired))
+        // The question shows the list to a member that has lost its volume, before it begins a history with newcomers.
+        let missing = list.members.filter { synced?.contains($0.id) == false }.map(\.entry)
+        poll.beginRound(asking: isAtRest ? missing : MemberSurvey.entries(toAskAs: server.id, in: list, desired))
         nextRound = Self.round(after: member)
         forward(&member)
     }
@@ -87,10 +90,18 @@ struct MemberKeeper: Sendable {
     }
 
     /// Answers another server's question.
-    mutating func asked(by other: MemberReport, on link: LinkID, _ member: inout Member) {
-        member.actions.append(.link(.send(link, report(member).frame)))
-        guard !other.isAssumed, other.list.member(other.server.id) == nil else { return }
-        guests = guests.filter { $0.id != other.server.id }.suffix(Self.guestLimit - 1) + [other.server]
+    ///
+    /// - Returns: the roster with which the server must restart, if it has only assumed its list and the other server's
+    ///   list names it.
+    mutating func asked(by other: MemberReport, on link: LinkID, _ member: inout Member) -> MemberRoster? {
+        let own = report(member)
+        member.actions.append(.link(.send(link, own.frame)))
+        if !other.isAssumed, other.list.member(other.server.id) == nil {
+            guests = guests.filter { $0.id != other.server.id }.suffix(Self.guestLimit - 1) + [other.server]
+        }
+        guard own.isAssumed, let assumed, other.list.member(at: server.entry) != nil else { return nil }
+        return MemberSurvey(own: own, desired: desired, answers: [MemberSurvey.Answer(other, at: other.server.entry)])
+            .restart(from: assumed, hasLeader: member.server.role.hasQuorum)
     }
 
     // MARK: Helpers
@@ -103,6 +114,7 @@ struct MemberKeeper: Sendable {
         var report = MemberReport(server: server, desired: desired.entries, list: member.membership.configuration)
         (report.clusterID, report.isAssumed) = (member.history.claim.settledID, isAssumed(member))
         report.isSettled = member.server.role.hasQuorum && member.membership.pending == nil
+        report.hasData = member.log.currentEpoch > 0
         return report
     }
 

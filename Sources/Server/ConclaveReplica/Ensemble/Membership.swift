@@ -34,10 +34,11 @@ struct Membership: Sendable {
     var otherVoters: [ServerID] { (configuration.voters + (pending?.voters ?? [])).filter { $0 != myID } }
 
     /// Whether this server is a newcomer whose id `next` gives to another replica. Newcomers choose their ids, so those
-    /// of two different rollouts can have the same one.
+    /// of two different rollouts can have the same one. A newcomer that has stored the proposal was not displaced then,
+    /// and has only been renamed since.
     func isDisplaced(by next: EnsembleConfiguration) -> Bool {
         guard let ownEntry, configuration.member(myID) == nil, let listed = next.member(myID) else { return false }
-        return listed.entry != ownEntry
+        return listed.entry != ownEntry && pending?.member(myID) != listed
     }
 
     mutating func adopt(_ next: EnsembleConfiguration) {

@@ -48,7 +48,9 @@ package struct StoredMemberList {
     package var isDataMoved: Bool {
         var disk = FileDisk()
         do {
-            guard try disk.exists(files.main) else { return false }
+            // The data that a removed member has set aside may be deleted.
+            var store = store(logDirectory: directory)
+            guard try disk.exists(files.main), try store.read()?.hasLeft != true else { return false }
             return try !disk.exists(dataFolder) || disk.list(dataFolder).isEmpty && hasJoinedEnsemble
         } catch {
             // A server cannot start in a directory that cannot be read, and it reports the reason itself.
@@ -75,8 +77,8 @@ package struct StoredMemberList {
     /// - Parameter createsDirectory: whether a missing data directory is created.
     /// - Returns: the server to run with its roster, or `nil` if the replica is a client; and where the data of a
     ///   server that has left the ensemble was put, if that has just happened.
-    /// - Throws: `.badConfiguration` if the directory belongs to another member or its data has been moved away, and
-    ///   `.storageFailure`.
+    /// - Throws: `.badConfiguration` if the directory belongs to another member or its data has been moved away, or
+    ///   if its new ports overlap its old ones; and `.storageFailure`.
     package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool) throws(ZooKeeperError)
         -> (server: (EnsembleMember, MemberRoster)?, setAsideIn: String?)
     {
@@ -93,7 +95,9 @@ package struct StoredMemberList {
         }
         switch start {
         case .client: return (nil, store.setAsideIn)
-        case .server(let server, let roster): return ((server, roster), store.setAsideIn)
+        case .server(let server, let roster):
+            try checkPorts(of: server, in: roster.list)
+            return ((server, roster), store.setAsideIn)
         case .refused(let owner):
             let whose = owner.map { "the member \($0), which is still listed" } ?? "one of the members in \(files.main)"
             throw ZooKeeperError(
@@ -101,6 +105,17 @@ package struct StoredMemberList {
                 message: "\(directory) holds the data of \(whose); correct the role or the directory of this replica, "
                     + "or see docs/library/Embedding.md#change-the-members")
         }
+    }
+
+    /// A member that moves to other ports listens on both its old and its new ports until the change is committed.
+    private func checkPorts(of server: EnsembleMember, in list: EnsembleConfiguration) throws(ZooKeeperError) {
+        guard let old = list.member(server.id)?.entry, (1...2).contains(abs(old.port - server.entry.port)) else {
+            return
+        }
+        throw ZooKeeperError(
+            .badConfiguration,
+            message: "the member \(old) cannot become \(server.entry), because each entry uses three ports and these "
+                + "overlap; choose a port that differs by at least 3")
     }
 
     /// Stores the roster of a running server.

@@ -72,6 +72,12 @@ package struct StoppedDirectory<D: Disk> {
         return record.epoch
     }
 
+    /// The history of the files if they are still as a restore has written them, and otherwise `nil`.
+    package mutating func restoredHistory() throws(StorageError) -> ClusterID? {
+        guard try restoredEpoch() != nil, let record = try history().record, record.fork == nil else { return nil }
+        return record.claim.id
+    }
+
     /// The highest epoch that the name or the contents of any file mention.
     package mutating func highestEpoch() throws(StorageError) -> Int64 {
         let (history, member) = (try history(), MemberFiles<D>(directory))

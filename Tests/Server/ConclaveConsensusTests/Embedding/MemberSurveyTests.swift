@@ -143,6 +143,21 @@ struct MemberSurveyTests {
         #expect(survey([own, other]).restart(from: roster, hasLeader: false) == nil)
     }
 
+    @Test("A replica without data gives up a list from before a restore, and no server takes that list from it")
+    func listFromBeforeRestore() throws {
+        let (stale, restored) = (try E.list("abc", version: 9, retired: 5), try E.list("abc"))
+        var returning = E.report(6, "d", wants: "abcd", stale)
+        (returning.hasData, returning.isSettled) = (false, false)
+        var member = E.report(1, "a", wants: "abcd", restored)
+        let roster = MemberRoster(stale, server: E.member(6, "d"))
+        #expect(
+            survey([returning, member]).restart(from: roster, hasLeader: false) == MemberRoster(restored, server: nil))
+        let own = MemberRoster(restored, server: E.member(1, "a"))
+        #expect(survey([member, returning]).restart(from: own, hasLeader: false) == nil)
+        member.isSettled = false
+        #expect(survey([returning, member]).restart(from: roster, hasLeader: false) == nil)
+    }
+
     @Test("A joining replica gives up its id when the ensemble has assigned that id to another replica")
     func displaced() throws {
         let (old, new) = (try E.list("abc"), try E.list("abcd", version: 9))

@@ -41,7 +41,11 @@ extension ReplicaServer {
         try createDirectory(on: &disk)
         var store = RosterStore(disk: disk, dataDirectory: "/data", logDirectory: "/data")
         defer { disk = store.disk }
-        if try store.read()?.hasLeft == true { world.gaveUpData() }
+        if try store.read()?.hasLeft == true {
+            var files = StoppedDirectory(disk: store.disk, dataDirectory: "/data", logDirectory: "/data")
+            // A read that fails here must not end the start, because only the judge needs it.
+            world.gaveUpData(hadData: (try? files.currentEpoch()) ?? 0 > 0)
+        }
         return try store.start(desired)
     }
 

@@ -134,10 +134,13 @@ package struct Rollout: Sendable {
 
 extension World {
     /// Tells the judge that a replica has set its data aside, which it may do only when it has no vote.
-    package mutating func gaveUpData() {
+    ///
+    /// - Parameter hadData: `false` after a lost volume, whose data the judge still expects from the other servers.
+    package mutating func gaveUpData(hadData: Bool) {
         guard !isMuted else { return }
         judge.damaged(server: current)
         observe(.forgot)
+        guard hadData else { return }
         if !view.isDurableOnQuorum(view.committedTip, without: current) {
             fail("data is set aside only when a quorum has it", "\(view.lastCommitted) is on too few other disks")
         }

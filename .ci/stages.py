@@ -212,4 +212,7 @@ if __name__ == "__main__":
     os.environ["CONCLAVE_WARNINGS_AS_ERRORS"] = "1"
     # With this variable, `swift test` would silently run only a part of the tests.
     os.environ.pop("CONCLAVE_BUILD_ONLY", None)
+    # Tests/Interop/run installs kazoo into this virtual environment, and some benchmarks need it too.
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+    os.environ["PATH"] = f"{cache / 'conclave/python/bin'}{os.pathsep}{os.environ['PATH']}"
     sys.exit(main(STAGES, ROOT))

@@ -277,7 +277,7 @@ final class SecuritySettingTests {
         }
     }
 
-    @Test("Every switch for security is marked as protecting, unless false is its default and its stricter value")
+    @Test("All but three default-off security switches are marked to stop the start if they cannot take effect")
     func marks() {
         let unmarked = ConfigurationKey.securitySections.flatMap(\.keys).filter { key in
             key.protection == nil && key.standard == "`false`"

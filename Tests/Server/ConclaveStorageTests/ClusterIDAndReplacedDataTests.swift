@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(
-        "A member's data counts as having other voters only if the member has met another server",
+        "Recovery reports data as from a multi-voter ensemble only if its history record lists another server",
         arguments: [false, true])
     func ownLineOnly(hasMet: Bool) throws {
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())

@@ -55,7 +55,7 @@ struct MicroThresholdsTests {
         #expect(thresholds.judge(one, on: Self.platform, isPart: true).failures == ["new has no limit"])
     }
 
-    @Test("A count far below its limit produces a note that asks to lower the limit")
+    @Test("A micro benchmark far below its instruction limit passes, with a note that asks to lower the limit")
     func improved() throws {
         let judgement = try Self.thresholds().judge(Self.counts(get: 100), on: Self.platform)
         #expect(judgement.failures.isEmpty)

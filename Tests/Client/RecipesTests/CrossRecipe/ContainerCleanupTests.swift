@@ -88,7 +88,7 @@ struct ContainerCleanupTests {
     }
 
     @Test(
-        "State that is written to a container before its first child survives the removal of empty containers",
+        "State written to a new container survives the container cleanup after a first child has come and gone",
         arguments: Keeper.allCases.filter { $0 != .seed && $0 != .update })
     func inAnUnusedContainer(keeper: Keeper) async throws {
         try await SweepingServer.run { server in

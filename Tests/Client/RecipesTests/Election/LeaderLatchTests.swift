@@ -25,7 +25,7 @@ struct LeaderLatchTests {
         try await live.names(with: client).filter { ContenderName($0)?.isCandidate != true }
     }
 
-    @Test("An announcement wakes a waiting LeaderLatch, and the term, its token and its sequencer stay valid")
+    @Test("A leader's new identity keeps its term, token and sequencer, and wakes a Curator LeaderLatch behind it")
     func announce() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -30,7 +30,7 @@ struct MasterElectionTests {
         }
     }
 
-    @Test("The next candidate leads when the leader's session expires, and run() campaigns again after a lost term")
+    @Test("run() throws when its session expires; the successor leads, and campaigns again if its node is deleted")
     func failover() async throws {
         try await Live.run { live in
             let leader = try await live.connect()

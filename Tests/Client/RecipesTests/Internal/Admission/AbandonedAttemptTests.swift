@@ -57,7 +57,7 @@ struct AbandonedAttemptTests {
         }
     }
 
-    @Test("Cancelling an admitted call holds back the next call at once, even if the cancelled call later succeeds")
+    @Test("A cancelled lock call delays its session's next call at that path until it ends, even if it succeeds")
     func cancelledBeforeNoticing() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -108,6 +108,9 @@ STAGES = [
         # In this run, a candidate's node is deleted between its last listing and its grant.
         (f"{SIMULATE} --replay 1565 --profile sessions --services --plain-locks --lines 1 "
          "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),
+        # In this run, a claim is granted in the step in which its client closes the session.
+        (f"{SIMULATE} --replay 669 --profile crashes --services --plain-locks --lines 1 "
+         "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),
         f"{SIMULATE} --operator --enumerate 2",
     ], needs=["release"]),
     Stage("planted", "gate", "the simulator finds every planted bug", [

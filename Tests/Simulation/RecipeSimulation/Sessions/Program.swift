@@ -35,6 +35,8 @@ final class Program: @unchecked Sendable {
     private var retired: Set<Int> = []
     /// The end of the hold window when it was last recorded.
     private var believedUntil = Instant.start
+    /// Whether a hold has begun since the window was last recorded. The session may have been closed in the same step.
+    private var hasNewHold = false
     private var isReleased = false
     private(set) var isFinishing = false
     private var hasTime = true
@@ -182,7 +184,7 @@ final class Program: @unchecked Sendable {
         runtime = SimulatedRuntime(process, continuing: runtime.witness.continued, planted: planted)
         runtime.replica = replica
         runtime.usesLockShortcuts = !scenario.hasPlainLocks
-        (believedUntil, isReleased, journal.finalSyncZxid) = (.start, false, nil)
+        (believedUntil, hasNewHold, isReleased, journal.finalSyncZxid) = (.start, false, false, nil)
         return runtime
     }
 
@@ -327,7 +329,7 @@ final class Program: @unchecked Sendable {
                     seenAt: runtime.witness.seen, grantedAt: world.time, moment: world.moment()))
         }
         liveHolds.append(LiveHold(number: number, ending: ending))
-        believedUntil = .start
+        (believedUntil, hasNewHold) = (.start, true)
         believe()
         return number
     }
@@ -359,7 +361,7 @@ final class Program: @unchecked Sendable {
         journal.session = session
         // Without a driver the session is over.
         let until = runtime.driver?.validUntil ?? .start
-        guard until != believedUntil else { return }
+        guard exchange(&hasNewHold, with: false) || until != believedUntil else { return }
         process.tell { world in
             if until <= .start {
                 (isReleased, journal.releasedSession) = (true, session)

@@ -11,7 +11,8 @@ public struct EmbeddedEnsembleOptions: Sendable {
         /// `shop-1.shop`. If the members are numbered consecutively and the host name has a higher number, the replica
         /// is a ``client``. Any other host name is an error.
         case automatic
-        /// The replica is the member with this entry in the list. An unlisted name is an error, except in a former member.
+        /// The replica is the member with this entry in the list. An unlisted name is an error, unless the replica has
+        /// been a member.
         case member(String)
         /// The replica runs no server, and connects to the members.
         case client

@@ -40,8 +40,8 @@ package struct RosterStore<D: Disk> {
         return start
     }
 
-    /// Makes restored data begin with the desired members, as it does on an empty volume. If some copies kept an earlier
-    /// roster, both lists could have a majority.
+    /// Makes restored data begin with the desired members, as it does on an empty volume. If some copies kept an
+    /// earlier roster, both lists could have a majority.
     ///
     /// - Returns: whether the data is still as a restore has written it.
     private mutating func removeRosterFromBeforeRestore() throws(StorageError) -> Bool {

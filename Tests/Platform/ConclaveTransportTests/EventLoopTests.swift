@@ -122,7 +122,7 @@ import Testing
             let (first, firstPeer) = try Socket.pair()
             let (second, secondPeer) = try Socket.pair()
             let log = Heard<String>()
-            // Whoever is told first removes the other and reuses its slot for a descriptor that is not ready.
+            // The first handler to run removes the other, and reuses its slot for a descriptor that is not ready.
             let (quiet, quietPeer) = try Socket.pair()
             await loop.perform {
                 let tokens = Confined<[WatchToken]>([])

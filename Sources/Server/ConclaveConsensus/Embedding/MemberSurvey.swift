@@ -67,7 +67,7 @@ package struct MemberSurvey: Sendable {
     /// - Parameter hasLeader: whether the server leads or follows. It then learns new lists from its leader.
     package func restart(from roster: MemberRoster, hasLeader: Bool) -> MemberRoster? {
         if !hasLeader, let newer = newerList {
-            // An id without data is worth nothing, and may come from another history.
+            // A server without data gives up its id, which may come from another history.
             return own.hasData
                 ? roster.learning(newer) : MemberRoster(newer, server: newer.member(at: own.server.entry))
         }
@@ -80,7 +80,7 @@ package struct MemberSurvey: Sendable {
         return isSettled ? MemberRoster(list, server: nil) : nil
     }
 
-    /// The newest list in force that another server knows and this server does not.
+    /// The list in force that this server must take over from another server, or `nil` if its own is current.
     private var newerList: EnsembleConfiguration? {
         answers.filter { answer in
             let report = answer.report

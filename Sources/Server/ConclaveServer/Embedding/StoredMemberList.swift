@@ -107,7 +107,7 @@ package struct StoredMemberList {
         }
     }
 
-    /// A member that moves to other ports listens on both its old and its new ports until the change is committed.
+    /// Throws if a member's new ports overlap its old ones, because it listens on both until the change is committed.
     private func checkPorts(of server: EnsembleMember, in list: EnsembleConfiguration) throws(ZooKeeperError) {
         guard let old = list.member(server.id)?.entry, (1...2).contains(abs(old.port - server.entry.port)) else {
             return

@@ -49,7 +49,8 @@ package enum FileName {
     /// The files that say where the logs are and whose they are; see ``LogPairing``.
     static let logPlace = "conclave.logs"
     static let logOwner = "conclave.owner"
-    /// Holds the cluster id of restored data once an embedded replica has removed its member list from before the restore.
+    /// The file in which an embedded replica records the cluster id of restored data, once it has removed its member
+    /// list from before the restore.
     package static let relisted = "conclave.relisted"
     package static let acceptLoss = Decision.acceptLoss.fileName
     /// The suffix of files that are still being written. A crash can leave such files behind.

@@ -45,7 +45,7 @@ struct HandOverTests {
                 await term.resign()
             }
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
-            // Whoever has not seen the hand-over clears its traces away.
+            // A later leader that took no part in the hand-over removes its nodes.
             let last = try await election.campaign()
             #expect(last.token > tokens[4])
             await election.waitUntilClean()

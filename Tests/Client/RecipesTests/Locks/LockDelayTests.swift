@@ -20,7 +20,7 @@ struct LockDelayTests {
             #expect(try await live.names(with: observer).isEmpty)
             let grant = try await lock.acquire()
             #expect(try await live.names(with: observer).count == 2)
-            // Whoever waits need not know of the delay.
+            // A waiter respects the delay although it was not given one.
             let second = DistributedLock(observer, at: live.path)
             let waiting = Task { try await second.acquire() }
             try await Live.waitUntil(2, contendAt: live.path, with: observer)

@@ -31,7 +31,7 @@ struct LockPathTests {
             let grant = try await all.acquire()
             #expect(try await all.contenders().map(\.token) == [grant.token])
             #expect(try await MasterElection(client, at: live.path).leader()?.token == grant.token)
-            // Whoever contends under a name of another library's making is respected.
+            // The lock waits behind a contender whose node has another library's name.
             try await client.create(live.path + "/any-", [], mode: .ephemeralSequential)
             await grant.release()
             #expect(try await all.tryAcquire() == nil)

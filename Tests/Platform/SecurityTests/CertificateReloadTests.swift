@@ -1,5 +1,7 @@
+import ConclaveClient
 import ConclaveCore
 import ConclaveIdentity
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -121,5 +123,29 @@ struct CertificateReloadTests: AuthoritySuite {
         #expect(source.refresh().problem?.description.hasSuffix("without the certificate of its CA CN=issuing") == true)
         _ = try renew("zk2", chain: issuing.certificatePEM)
         #expect(source.refresh().remarks.map { $0.hasSuffix("is no longer for zk1") } == [true])
+    }
+}
+
+@Suite("Certificate reloads of running servers and clients", .openSSL, .live)
+struct RunningCertificateReloadTests {
+    @Test("Client and server reload renewed certificates without a restart, and existing connections stay open")
+    func renewal() async throws {
+        let authority = try Authority()
+        let lines = try ["secureClientPort=0", "conclave.certReloadIntervalMs=20"] + authority.lines()
+        try await authority.folder.serve(lines) { server, heard in
+            let tls = try authority.tls("alice")
+            try authority.issue("alice", days: -9 ... -2)
+            let (client, failures) = try retryingClient(server.connectString, tls)
+            await failures.until(saying: "refused our certificate")
+            try authority.issue("alice")
+            _ = try await client.session.create("/before")
+
+            try authority.issue("127.0.0.1", hosts: ["elsewhere"], days: -1...3)
+            await heard.until { Set($0.map(\.kind)).isSuperset(of: [.certificateReloaded, .certificateEnding]) }
+            let (late, told) = try retryingClient(server.connectString, tls)
+            await told.until(saying: "it names elsewhere")
+            _ = try await client.session.create("/after")
+            for client in [client, late] { await client.close() }
+        }
     }
 }

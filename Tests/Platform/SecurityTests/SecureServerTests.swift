@@ -23,15 +23,6 @@ struct SecureServerTests {
 
     init() throws { authority = try Authority() }
 
-    /// A client that tries again and again, and what it tells.
-    private func trying(_ server: String, _ tls: ZooKeeperClient.TLS?) throws -> (EnsembleClient, ClientRecorder) {
-        let failures = ClientRecorder()
-        let client = try EnsembleClient(
-            connectingTo: server, options: .init(tls: tls, connectTimeout: .seconds(150), instruments: failures))
-        _ = client.session
-        return (client, failures)
-    }
-
     @Test("A node created with a client certificate is open only to that identity, its ACL and the super user")
     func identities() async throws {
         let lines = ["secureClientPort=0", "X509AuthenticationProvider.superUser=cn = root"]
@@ -110,37 +101,17 @@ struct SecureServerTests {
     func mistakes() async throws {
         try await folder.serve(["clientPort=0", "secureClientPort=0"] + authority.lines()) { server, heard in
             let secure = try #require(server.secureAddress)
-            let (plain, told) = try trying(secure, nil)
+            let (plain, told) = try retryingClient(secure, nil)
             await told.until(saying: "the server speaks TLS on this port")
             await heard.until(saying: "refused 127.0.0.1: not TLS")
             await plain.close()
             for (address, text) in [
                 (server.connectString, "does not speak TLS on this port"), (secure, "wants a certificate"),
             ] {
-                let (client, failures) = try trying(address, authority.tls(nil))
+                let (client, failures) = try retryingClient(address, authority.tls(nil))
                 await failures.until(saying: text)
                 await client.close()
             }
-        }
-    }
-
-    @Test("Client and server reload renewed certificates without a restart, and existing connections stay open")
-    func renewal() async throws {
-        try await folder.serve(["secureClientPort=0", "conclave.certReloadIntervalMs=20"] + authority.lines()) {
-            server, heard in
-            let tls = try authority.tls("alice")
-            try authority.issue("alice", days: -9 ... -2)
-            let (client, failures) = try trying(server.connectString, tls)
-            await failures.until(saying: "refused our certificate")
-            try authority.issue("alice")
-            _ = try await client.session.create("/before")
-
-            try authority.issue("127.0.0.1", hosts: ["elsewhere"], days: -1...3)
-            await heard.until { Set($0.map(\.kind)).isSuperset(of: [.certificateReloaded, .certificateEnding]) }
-            let (late, told) = try trying(server.connectString, tls)
-            await told.until(saying: "it names elsewhere")
-            _ = try await client.session.create("/after")
-            for client in [client, late] { await client.close() }
         }
     }
 
@@ -148,7 +119,7 @@ struct SecureServerTests {
     func clientHosts() async throws {
         try await folder.serve(["secureClientPort=0", "ssl.clientHostnameVerification=true"] + authority.lines()) {
             server, heard in
-            let (client, _) = try trying(server.connectString, authority.tls("alice"))
+            let (client, _) = try retryingClient(server.connectString, authority.tls("alice"))
             await heard.until(saying: "ssl.clientHostnameVerification")
             await client.close()
             let here = try authority.issue("here", hosts: ["127.0.0.1"])
@@ -217,9 +188,4 @@ struct SecureServerTests {
             #expect(await run("acl", "check", "/a", "--tls-cert", keys + "/client-shop.pem") == (0, ""))
         }
     }
-}
-
-extension ClientRecorder {
-    /// Waits until the client has told its user this reason.
-    fileprivate func until(saying text: String) async { await events.until { $0.contains { "\($0)".contains(text) } } }
 }

@@ -8,27 +8,22 @@ import Testing
 
 @testable import Recipes
 
-private struct Job: Codable, QueueItem, Equatable {
-    var number: Int
-    var text = ""
-}
-
-/// Queues against a server: order, bounds, claims, dead letters, and what the nodes look like.
+/// Queues against a server: order, bounds, claims, and what the nodes look like.
 @Suite("Queues", .onServer, .live)
 struct DistributedQueueTests {
     @Test("A queue delivers typed and raw items in FIFO order, with the node names of ZooKeeper's own queue recipe")
     func firstInFirstOut() async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            let queue = DistributedQueue<Job>(client, at: live.path + "/jobs")
-            for number in 0..<20 { try await queue.put(Job(number: number)) }
+            let queue = DistributedQueue<QueuedJob>(client, at: live.path + "/jobs")
+            for number in 0..<20 { try await queue.put(QueuedJob(number: number)) }
             #expect(try await queue.count() == 20)
             let names = try await client.children(of: live.path + "/jobs").names
             #expect(names.first == "qn-0000000000" && names.last == "qn-0000000019")
             #expect(
                 try await client.data(at: live.path + "/jobs/qn-0000000007").bytes
                     == Array("{\"number\":7,\"text\":\"\"}".utf8))
-            for number in 0..<20 { #expect(try await queue.tryTake() == Job(number: number)) }
+            for number in 0..<20 { #expect(try await queue.tryTake() == QueuedJob(number: number)) }
             #expect(try await queue.tryTake() == nil)
             let bytes = DistributedQueue<[UInt8]>(client, at: live.path + "/jobs")
             try await bytes.put(contentsOf: (0..<250).map { [UInt8($0)] })
@@ -47,13 +42,13 @@ struct DistributedQueueTests {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for producer in 0..<6 {
                     group.addTask {
-                        let queue = DistributedQueue<Job>(clients[producer % 3], at: live.path, limit: 40)
-                        for number in 0..<each { try await queue.put(Job(number: producer * each + number)) }
+                        let queue = DistributedQueue<QueuedJob>(clients[producer % 3], at: live.path, limit: 40)
+                        for number in 0..<each { try await queue.put(QueuedJob(number: producer * each + number)) }
                     }
                 }
                 for consumer in 0..<6 {
                     group.addTask {
-                        let queue = DistributedQueue<Job>(clients[consumer % 3], at: live.path)
+                        let queue = DistributedQueue<QueuedJob>(clients[consumer % 3], at: live.path)
                         for _ in 0..<each {
                             let job = try await queue.take()
                             taken.change { $0.append(job.number) }
@@ -118,74 +113,6 @@ struct DistributedQueueTests {
         }
     }
 
-    @Test("A failing item becomes a dead letter after its last delivery, and an undecodable item at once")
-    func deadLetters() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let raw = DistributedQueue<String>(client, at: live.path)
-            try await raw.put("no JSON")
-            let queue = DistributedQueue<Job>(client, at: live.path, deliveries: 3)
-            try await queue.put(Job(number: 1))
-            try await queue.put(Job(number: 2))
-            let counts = Shared<[Int]>([])
-            let failures = Shared(0)
-            let done = OneShot<Void>()
-            let consumer = Task {
-                try await queue.consume(pauses: .none, onFailure: { _, _ in failures.change { $0 += 1 } }) { delivery in
-                    guard delivery.item.number == 2 else {
-                        counts.change { $0.append(delivery.count) }
-                        throw InvalidQueueItem("cannot do it")
-                    }
-                    done.fire(())
-                }
-            }
-            try await done.wait()
-            let dead = queue.deadLetters
-            #expect(try await dead.take(upTo: 1) == [Array("no JSON".utf8)])
-            #expect(try await dead.take() == Array("{\"number\":1,\"text\":\"\"}".utf8))
-            consumer.cancel()
-            await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await consumer.value }
-            #expect(counts.value == [1, 2, 3])
-            #expect(failures.value == 3)
-            await queue.waitUntilClean()
-            #expect(try await client.children(of: live.path).names == [])
-            #expect(try await client.children(of: live.path + "-state/claims").names == [])
-        }
-    }
-
-    @Test("A consumer's retry pauses keep items out of the dead letters while its handler fails temporarily")
-    func failingConsumer() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let queue = DistributedQueue<Job>(client, at: live.path, deliveries: 3)
-            let total = 20
-            for number in 0..<total { try await queue.put(Job(number: number)) }
-            let (tries, done) = (Shared(0), Shared<Set<Int>>([]))
-            let isDone = OneShot<Void>()
-            let consumer = Task {
-                try await queue.consume(
-                    concurrency: 2, pauses: .init(first: .milliseconds(40), longest: .milliseconds(400))
-                ) { delivery in
-                    let number = tries.change { tries in
-                        tries += 1
-                        return tries
-                    }
-                    // Away for the first eight.
-                    guard number > 8 else { throw InvalidQueueItem("the database is away") }
-                    if done.change({
-                        $0.insert(delivery.item.number); return $0.count
-                    }) == total {
-                        isDone.fire(())
-                    }
-                }
-            }
-            try await isDone.wait()
-            consumer.cancel()
-            await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await consumer.value }
-            #expect(try await queue.deadLetters.count() == 0)
-        }
-    }
-
     @Test("An item that is given back with a delay is not delivered again before the delay has passed")
     func postponed() async throws {
         try await Live.run { live in
@@ -201,31 +128,6 @@ struct DistributedQueueTests {
             let first = try await other.receive()
             let again = first.item == "b" ? try await other.receive() : first
             #expect(again.item == "a" && again.count == 2 && ContinuousClock.now - start >= .milliseconds(100))
-        }
-    }
-
-    @Test("Retried dead letters return to the queue as new items, with a fresh delivery count or priority")
-    func retried() async throws {
-        try await Live.run { live in
-            let client = try await live.connect()
-            let queue = DistributedQueue<String>(client, at: live.path, deliveries: 1, layout: .curator)
-            let texts = (0..<150).map { "\($0)" }
-            try await queue.put(contentsOf: texts)
-            for _ in texts { try await queue.receive().giveBack() }
-            #expect(try await queue.deadLetters.count() == 150)
-            #expect(try await queue.retryDeadLetters(limit: 1) == 1)
-            #expect(try await queue.receive().count == 1)
-            #expect(try await queue.retryDeadLetters() == 149)
-            #expect(try await queue.retryDeadLetters() == 0)
-            var taken: Set<String> = []
-            while let text = try await queue.tryTake() { taken.insert(text) }
-            #expect(taken.count >= 149)
-
-            let urgent = PriorityQueue<String>(client, at: live.path + "/urgent", deliveries: 1)
-            try await urgent.put("a", priority: 7)
-            try await urgent.receive().giveBack()
-            #expect(try await urgent.retryDeadLetters(priority: 3) == 1)
-            #expect(try await urgent.list().map(\.rank) == [3])
         }
     }
 

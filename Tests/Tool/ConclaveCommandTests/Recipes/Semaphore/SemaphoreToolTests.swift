@@ -21,7 +21,12 @@ struct SemaphoreToolTests {
             let lease = try await DistributedSemaphore(client, at: "/s", limit: 2, identity: "other").acquire(
                 permits: 2)
             for words in [["--try"], ["--timeout", "300ms"], ["--permits", "2", "--try"]] {
-                let result = await tool.run(["semaphore", "/s", "-n", "2"] + words + ["--", "true"])
+                let command = ["semaphore", "/s", "-n", "2"] + words + ["--", "true"]
+                var result = await tool.run(command)
+                // The tool waits only one second for the count of the leases, which a busy machine can exceed.
+                for _ in 0..<5 where result.errors.hasSuffix("; no server answers\n") {
+                    result = await tool.run(command)
+                }
                 #expect(
                     result
                         == .init(

@@ -43,7 +43,7 @@ package enum ElectTool: ToolCommand {
             }
             return try await ConnectionOptions.withSessions(arguments, context) { client in
                 let result = try await term(client, path, limit, grace, arguments, context)
-                if case .lost = result { return nil }
+                if case .lost = result, !context.interrupts.isStopRequested { return nil }
                 return LockTool.status(of: result)
             }
         }

@@ -185,7 +185,8 @@ extension QueueTool {
         return ExitCode.success
     }
 
-    /// Runs the command for one item. If the command cannot be started, the item is returned to the queue.
+    /// Runs the command for one item. If the command cannot be started, the item returns to the queue, and this
+    /// delivery is not counted.
     private static func run(
         _ command: HeldCommand, for delivery: QueueDelivery<[UInt8]>, _ context: ToolContext
     ) async throws -> HeldCommand.Result {
@@ -194,7 +195,7 @@ extension QueueTool {
                 try await delivery.lost()
             }
         } catch {
-            try await delivery.giveBack()
+            try await delivery.putBack()
             throw error
         }
     }

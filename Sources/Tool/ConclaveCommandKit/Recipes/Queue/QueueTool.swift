@@ -101,11 +101,19 @@ package enum QueueTool: ToolCommand {
                 identity: LockTool.identity(arguments))
         }
         if action == "consume" {
+            let words = arguments.command ?? []
+            try ProgramPath.check(words, along: context.environment["PATH"])
             var progress = ConsumerProgress(left: count)
             // Items claimed by a lost session are redelivered, to this consumer or to another.
             return try await ConnectionOptions.withSessions(arguments, context) { client in
-                try await consume(
-                    form.queue(settings(client)), client, arguments.command ?? [], &progress, path, grace, context)
+                do {
+                    return try await consume(
+                        form.queue(settings(client)), client, words, &progress, path, grace, context)
+                } catch let error as ZooKeeperError {
+                    // After a signal that was forwarded to the command, exit instead of resuming with a new session.
+                    guard let signal = context.interrupts.handled else { throw error }
+                    throw ToolFailure(Tool.failure(error).message, status: ExitCode.signal(signal))
+                }
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in

@@ -1,3 +1,4 @@
+import ConclaveSystem
 import Synchronization
 
 /// Handles the signals that ask the process to exit.
@@ -29,6 +30,9 @@ package final class Interrupts: Sendable {
 
     /// The last signal that was passed to a handler. A loop that runs one job after another must stop once this is set.
     package var handled: Int32? { state.withLock(\.handled) }
+
+    /// Whether the last signal passed to a handler was SIGTERM or SIGINT. Other signals may only ask a job to reload.
+    var isStopRequested: Bool { [Signal.terminate.rawValue, Signal.interrupt.rawValue].contains(handled) }
 
     /// The last signal passed to a handler, or else the signal that cancelled the command.
     package var last: Int32? { state.withLock { $0.handled ?? $0.received } }

@@ -82,6 +82,48 @@ struct QueueToolTests {
         }
     }
 
+    @Test("SIGTERM ends `queue consume` although its item was deleted while the command ran", arguments: [0, 1])
+    func interruptedWithoutItem(status: Int) async throws {
+        try await withServer { server in
+            let (tool, started) = (ToolFixture(server: server.connectString), StartMark())
+            defer { started.remove() }
+            #expect(await tool.run("queue", "put", "/q", "stuck", "next").status == 0)
+            let consumer = ToolFixture(server: server.connectString)
+            let script = "trap 'exit \(status)' TERM; \(started.command) while :; do sleep 0.01; done"
+            async let consuming = consumer.run("queue", "consume", "/q", "--", "sh", "-c", script)
+            try await started.wait()
+            #expect(await tool.run("shell", "delete", "/q/qn-0000000000").status == 0)
+            consumer.interrupts.deliver(15)
+            #expect(await consuming.status == 143)
+            #expect(await tool.run("queue", "take", "/q", "--try").output == "next")
+        }
+    }
+
+    @Test("`queue consume` refuses a command that does not exist before it waits for an item")
+    func missingCommand() async throws {
+        try await withServer { server in
+            let result = await ToolFixture(server: server.connectString).run("queue", "consume", "/q", "--", "./absent")
+            #expect(result.status == 127 && result.errors.contains("cannot run ./absent"))
+        }
+    }
+
+    @Test("`queue consume` does not count a delivery whose command could not be started")
+    func vanishedCommand() async throws {
+        try await withServer { server in
+            let folder = try TemporaryDirectory(prefix: "conclave-test")
+            defer { folder.remove() }
+            let program = folder.path + "/once"
+            try FileManager.default.createSymbolicLink(atPath: program, withDestinationPath: "/bin/sh")
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q", "first", "second").status == 0)
+            // The first run removes the program, so the run for the second item cannot start.
+            let command = [program, "-c", "rm \"$0\"", program]
+            #expect(await tool.run(["queue", "consume", "/q", "--deliveries", "1", "--"] + command).status == 127)
+            let list = await tool.run("queue", "list", "/q").output
+            #expect(list.contains("second") && !list.contains("tried"))
+        }
+    }
+
     @Test("`queue consume` passes empty, binary and large items unchanged to its command's standard input")
     func items() async throws {
         try await withServer { server in

@@ -3,6 +3,7 @@ import ConclaveClient
 import ConclaveCommandKit
 import ConclaveCore
 import ConclaveServer
+import ConclaveSystem
 import Foundation
 import Recipes
 import TestFixtures
@@ -40,6 +41,40 @@ struct ServicesToolTests {
             #expect(await tool.run("services", "register", "orders", "h:x").status == 2)
             await client.close()
         }
+    }
+
+    @Test("After an outage, `services register` exits and keeps a newer registration that has taken its id")
+    func replacedDuringOutage() async throws {
+        let directory = try TemporaryDirectory(prefix: "conclave-test")
+        defer { directory.remove() }
+        var configuration = ServerConfiguration(dataDirectory: directory.path)
+        configuration.clientPort = 0
+        configuration.minimumSessionTimeoutMilliseconds = 1_000
+        configuration.maximumSessionTimeoutMilliseconds = 600_000
+        let first = try await ZooKeeperServer.start(configuration)
+        let old = ToolFixture(server: first.connectString)
+        async let ended = old.run("services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "1s")
+        _ = try await old.lines(1)
+        await first.stop()
+        try await until { old.errors.text.contains("resuming when a server is reachable") }
+
+        // The replacement registers while the server listens on a port that the old process does not know.
+        let elsewhere = try await ZooKeeperServer.start(configuration)
+        var options = ZooKeeperClient.Options()
+        options.sessionTimeout = .seconds(600)
+        let client = try await ZooKeeperClient.connect(to: elsewhere.connectString, options: options)
+        let replacement = try await Services<[String: String]>(client, at: "/services")
+            .register(ServiceInstance(service: "orders", id: "7", address: "new", port: 2))
+        await elsewhere.stop()
+
+        configuration.clientPort = first.port
+        let last = try await ZooKeeperServer.start(configuration)
+        let result = await ended
+        #expect(result.status == 1 && result.errors.contains("another client has registered the same id, 7"))
+        #expect(await ToolFixture(server: last.connectString).run("services", "pick", "orders").output == "new:2\n")
+        await client.close()
+        await replacement.release()
+        await last.stop()
     }
 
     @Test(

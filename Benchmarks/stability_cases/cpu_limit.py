@@ -5,6 +5,7 @@ import itertools
 import os
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 from .bench import Bench, Unable
 from .load import Load, filled
@@ -65,10 +66,24 @@ def own_group() -> tuple[str, bool]:
     raise Unable("cpu-limit: the cgroup of this process is not mounted")
 
 
+def nearest_with_cpu_controller(group: str) -> str:
+    """The nearest cgroup of version 2, from this one upward, whose children can have a CPU limit.
+
+    In version 2, a cgroup other than the root cannot both have processes and hand controllers down to its children.
+    """
+    for folder in (Path(group), *Path(group).parents):
+        controllers = folder / "cgroup.subtree_control"
+        if controllers.exists() and "cpu" in controllers.read_text().split():
+            return str(folder)
+    raise Unable(f"cpu-limit: neither the cgroup {group} nor a visible ancestor hands the cpu controller down")
+
+
 @contextlib.contextmanager
 def limited(id_: int, millicores: int) -> Iterator[str]:
-    """A new child of this process's cgroup. Nothing is changed in the parent, not even which controllers it hands down."""
+    """A new cgroup with a CPU limit. Nothing is changed in its parent, not even which controllers that hands down."""
     parent, is_unified = own_group()
+    if is_unified:
+        parent = nearest_with_cpu_controller(parent)
     group = os.path.join(parent, f"conclave-stability-{os.getpid()}-{id_}")
     quota = PERIOD_MICROSECONDS * millicores // 1000
     limits = ({"cpu.max": f"{quota} {PERIOD_MICROSECONDS}"} if is_unified

@@ -17,17 +17,39 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # Together, the stages of deep exceed a hosted runner's time limit and disk, so each gets a runner of its own.
+  plan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      deep: ${{ steps.list.outputs.deep }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: |
+          stages=$(.ci/run --list deep | awk '$2 == "deep" { print $1 }' | jq -cnR '[inputs]')
+          echo "deep=$stages" >> "$GITHUB_OUTPUT"
+
   checks:
-    name: ${{ github.event_name == 'schedule' && 'deep' || 'gate' }}
+    name: ${{ matrix.stage }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(github.event_name == 'schedule' && needs.plan.outputs.deep || '["gate"]') }}
     runs-on: ubuntu-24.04
     container:
       # The referees are Debian's packages.
       image: swift:6.3-bookworm
-      # The checks create network namespaces, and leave orphans that process 1 has to reap.
-      options: --init --privileged
-    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 120 }}
+      # The checks create network namespaces and cgroups, and leave orphans that process 1 has to reap.
+      options: --init --privileged --cgroupns=host
+    timeout-minutes: 150
     steps:
-      - run: apt-get -qq update && apt-get -qq install --no-install-recommends bzip2 curl python3-pip python3-venv
+      - run: apt-get -qq update
+      - run: apt-get -qq install --no-install-recommends bzip2 curl procps python3-pip python3-venv valgrind
       - uses: actions/checkout@v5
         with:
           # The checks beside earlier releases build them from the history.
@@ -37,4 +59,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
-      - run: .ci/run ${{ github.event_name == 'schedule' && 'deep' || 'gate' }}
+      - run: .ci/run ${{ matrix.stage }}

@@ -37,7 +37,7 @@ extension ServerDriver: AdminHost {
         var status = SecurityStatus()
         status.needsCertificate = security.clients?.context.settings.clientAuthentication == .need
         status.handshakes = (handshakes.count, handshakes.evictions)
-        status.stores = securityWatch.certificates.map { ($0.store.name, $0.deadlines) }
+        status.stores = securityReloader.certificates.map { ($0.store.name, $0.deadlines) }
         status.lostAuditLines = audit?.lostLines
         return status
     }

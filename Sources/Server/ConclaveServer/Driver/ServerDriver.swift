@@ -36,7 +36,7 @@ final class ServerDriver {
     let audit: AuditLog?
     /// The client connections that are still in their TLS handshake and not yet known to the machine.
     let handshakes: TLSAcceptor
-    let securityWatch: SecurityWatch
+    let securityReloader: CertificateAndPasswordReloader
     private(set) lazy var monitor = Monitor(self, on: loop, adminConfiguration)
     /// The plaintext and TLS client ports. Each is `nil` if it is not open.
     private(set) var port: Int?
@@ -62,7 +62,8 @@ final class ServerDriver {
         self.audit = audit
         handshakes = TLSAcceptor(loop: loop, options: .init(alertsPlainClients: true))
         let interval = Int64(configuration.security.reloadMilliseconds)
-        securityWatch = SecurityWatch(security.gatekeeper, on: loop, everyMilliseconds: interval, log: log)
+        securityReloader = CertificateAndPasswordReloader(
+            security.gatekeeper, on: loop, everyMilliseconds: interval, log: log)
         self.replica = replica
         self.log = log
         self.ended = ended
@@ -115,7 +116,7 @@ final class ServerDriver {
     /// Reloads certificates and passwords, and applies the settings of `new` that need no restart.
     func reload(_ new: ServerConfiguration?) {
         guard !isStopping else { return }
-        securityWatch.pollNow()
+        securityReloader.pollNow()
         guard let new else { return }
         ConfigurationReload.apply(new, to: &configuration)
         monitor.reload(adminConfiguration)
@@ -125,7 +126,7 @@ final class ServerDriver {
         for listener in listeners { listener.close() }
         handshakes.close()
         monitor.close()
-        securityWatch.stop()
+        securityReloader.stop()
     }
 
     /// Shuts down gracefully: refuses new clients and lets writes in flight reach the disk.

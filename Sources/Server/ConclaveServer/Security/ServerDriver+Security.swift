@@ -17,7 +17,7 @@ extension ServerDriver {
     private static let auditFlushTimeoutMilliseconds: Int64 = 5_000
 
     func watchSecurity() {
-        securityWatch.start(security.passwordReload) { [unowned self] in
+        securityReloader.start(security.passwordReload) { [unowned self] in
             closeRevoked()
         } newPasswords: { [unowned self] passwords in
             replica.handle(.loginsChanged(passwords.clients), at: moment)

@@ -6,7 +6,7 @@ import ConclaveTransport
 
 /// Polls the TLS stores and password files, reloads them when they change, and logs the results. It is confined to its
 /// event loop.
-final class SecurityWatch {
+final class CertificateAndPasswordReloader {
     /// The delay before a file that has just changed is checked again.
     private static let settlingMilliseconds: Int64 = 300
 
@@ -47,7 +47,8 @@ final class SecurityWatch {
     }
 
     @discardableResult
-    private func later(_ milliseconds: Int64, _ body: @escaping (SecurityWatch) -> Void) -> TimerToken {
+    private func later(_ milliseconds: Int64, _ body: @escaping (CertificateAndPasswordReloader) -> Void) -> TimerToken
+    {
         loop.schedule(at: loop.now.advanced(byMilliseconds: milliseconds)) { [weak self] in
             if let self, handlers != nil { body(self) }
         }

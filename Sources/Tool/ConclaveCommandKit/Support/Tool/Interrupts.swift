@@ -15,6 +15,7 @@ package final class Interrupts: Sendable {
         var received: Int32?
         /// The last signal that was passed to a handler.
         var handled: Int32?
+        var isStopRequested = false
         var cancel: (@Sendable () -> Void)?
         var handler: Handler?
     }
@@ -28,11 +29,12 @@ package final class Interrupts: Sendable {
     /// The signal that asked the command to end, if one did.
     package var received: Int32? { state.withLock(\.received) }
 
-    /// The last signal that was passed to a handler. A loop that runs one job after another must stop once this is set.
+    /// The last signal that was passed to a handler.
     package var handled: Int32? { state.withLock(\.handled) }
 
-    /// Whether the last signal passed to a handler was SIGTERM or SIGINT. Other signals may only ask a job to reload.
-    var isStopRequested: Bool { [Signal.terminate.rawValue, Signal.interrupt.rawValue].contains(handled) }
+    /// Whether SIGTERM or SIGINT has been passed to a handler, after which no further job may start. Other signals do
+    /// not count, because many programs take them as a request to reload.
+    var isStopRequested: Bool { state.withLock(\.isStopRequested) }
 
     /// The last signal passed to a handler, or else the signal that cancelled the command.
     package var last: Int32? { state.withLock { $0.handled ?? $0.received } }
@@ -50,6 +52,7 @@ package final class Interrupts: Sendable {
         let step: Step = state.withLock { state in
             if let handler = state.handler {
                 state.handled = signal
+                if [.terminate, .interrupt].contains(Signal(rawValue: signal)) { state.isStopRequested = true }
                 return .handle(handler)
             }
             guard state.received == nil else { return .end }

@@ -25,6 +25,8 @@ struct ElectToolTests {
             try await endTerm()
             try await log.lines(2)
             tool.interrupts.deliver(15)
+            // systemd can send SIGHUP directly after SIGTERM.
+            tool.interrupts.deliver(1)
             try await endTerm()
             #expect(await running.status == ExitCode.holdLost)
             await client.close()

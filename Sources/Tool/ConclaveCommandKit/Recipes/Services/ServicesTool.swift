@@ -35,8 +35,8 @@ package enum ServicesTool: ToolCommand {
             curl "http://$(conclave services pick orders)/health"
             """,
         details: """
-            If the register action loses its session, it registers again with a new one. Put an IPv6 address with a \
-            port in brackets: [2001:db8::1]:8080.
+            If the register action loses its session, it registers again with a new one. It exits with status 1 once \
+            another client has registered the same id. Put an IPv6 address with a port in brackets: [2001:db8::1]:8080.
 
             The registry is compatible with Curator's ServiceDiscovery.
             """,

@@ -43,38 +43,30 @@ struct ServicesToolTests {
         }
     }
 
-    @Test("After an outage, `services register` exits and keeps a newer registration that has taken its id")
-    func replacedDuringOutage() async throws {
-        let directory = try TemporaryDirectory(prefix: "conclave-test")
-        defer { directory.remove() }
-        var configuration = ServerConfiguration(dataDirectory: directory.path)
-        configuration.clientPort = 0
-        configuration.minimumSessionTimeoutMilliseconds = 1_000
-        configuration.maximumSessionTimeoutMilliseconds = 600_000
-        let first = try await ZooKeeperServer.start(configuration)
-        let old = ToolFixture(server: first.connectString)
-        async let ended = old.run("services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "1s")
-        _ = try await old.lines(1)
-        await first.stop()
-        try await until { old.errors.text.contains("resuming when a server is reachable") }
+    @Test("`services register` that wakes after its session has expired exits, and keeps a newer instance with its id")
+    func replacedWhileStopped() async throws {
+        try await withServer { server in
+            let (tool, output) = (ToolFixture(server: server.connectString), StartMark())
+            defer { output.remove() }
+            let words = ["services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "4s"]
+            let old = try ChildProcess(
+                ["/bin/sh", "-c", "exec \"$@\" > '\(output.path)'", "sh", ToolFixture.executable] + words,
+                environment: ["CONCLAVE_SERVER": server.connectString])
+            defer { if old.status == nil { old.signal(.kill) } }
+            try await output.lines(1)
+            old.signal(.stop)
+            try await tool.poll("services", "list", "orders") { $0.status == 0 && $0.output.isEmpty }
 
-        // The replacement registers while the server listens on a port that the old process does not know.
-        let elsewhere = try await ZooKeeperServer.start(configuration)
-        var options = ZooKeeperClient.Options()
-        options.sessionTimeout = .seconds(600)
-        let client = try await ZooKeeperClient.connect(to: elsewhere.connectString, options: options)
-        let replacement = try await Services<[String: String]>(client, at: "/services")
-            .register(ServiceInstance(service: "orders", id: "7", address: "new", port: 2))
-        await elsewhere.stop()
-
-        configuration.clientPort = first.port
-        let last = try await ZooKeeperServer.start(configuration)
-        let result = await ended
-        #expect(result.status == 1 && result.errors.contains("another client has registered the same id, 7"))
-        #expect(await ToolFixture(server: last.connectString).run("services", "pick", "orders").output == "new:2\n")
-        await client.close()
-        await replacement.release()
-        await last.stop()
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let instance = ServiceInstance<[String: String]>(service: "orders", id: "7", address: "new", port: 2)
+                try await Services(client, at: "/services").withRegistration(instance) { _ in
+                    old.signal(.resume)
+                    try await until { old.status != nil }
+                    #expect(old.status == .exited(code: 1))
+                    #expect(await tool.run("services", "pick", "orders").output == "new:2\n")
+                }
+            }
+        }
     }
 
     @Test(

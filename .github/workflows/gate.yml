@@ -8,6 +8,10 @@ on:
   schedule:
     - cron: "17 2 * * 6"
   workflow_dispatch:
+    inputs:
+      deep:
+        description: Run the stages of deep instead of the gate
+        type: boolean
 
 permissions:
   contents: read
@@ -39,7 +43,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: ${{ fromJSON(github.event_name == 'schedule' && needs.plan.outputs.deep || '["gate"]') }}
+        stage: ${{ fromJSON((github.event_name == 'schedule' || inputs.deep) && needs.plan.outputs.deep || '["gate"]') }}
     runs-on: ubuntu-24.04
     container:
       # The referees are Debian's packages.

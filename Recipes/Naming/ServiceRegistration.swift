@@ -169,15 +169,15 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
     private static func isTaken(
         _ attempt: Attempt, besides lost: Set<SessionID>
     ) async throws(ZooKeeperError) -> Bool {
-        func seemsTaken() async throws(ZooKeeperError) -> Bool {
-            guard let found = try await attempt.client.exists(attempt.path) else { return false }
-            return found.isOfSession && !lost.contains(found.ephemeralOwner)
+        let (client, path) = (attempt.client, attempt.path)
+        func isForeign(_ found: Stat?) -> Bool {
+            found.map { $0.isOfSession && !lost.contains($0.ephemeralOwner) } ?? false
         }
         return try await attempt.repeating { () async throws(ZooKeeperError) in
-            guard try await seemsTaken() else { return false }
+            guard isForeign(try await client.exists(path)) else { return false }
             // A lagging or read-only server can still show a node that this registration has since replaced.
-            try await attempt.client.sync(attempt.path)
-            return try await seemsTaken()
+            try await client.sync(path)
+            return isForeign(try await client.exists(path))
         }
     }
 

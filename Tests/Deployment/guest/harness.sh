@@ -40,7 +40,7 @@ eventually() {
 # Runs the command of the manual's page that begins with the given words.
 from_manual() {
     local command
-    command=$(sed -z 's/\\\n//g' docs/*/*.md | grep "^$1")
+    command=$(cat docs/*/*.md | sed -z 's/\\\n//g' | grep "^$1")
     echo "\$ $command"
     bash -ec "$command"
 }

@@ -102,7 +102,6 @@ package enum QueueTool: ToolCommand {
         }
         if action == "consume" {
             let words = arguments.command ?? []
-            try ProgramPath.check(words, along: context.environment["PATH"])
             var progress = ConsumerProgress(left: count)
             // Items claimed by a lost session are redelivered, to this consumer or to another.
             return try await ConnectionOptions.withSessions(arguments, context) { client in

@@ -99,14 +99,6 @@ struct QueueToolTests {
         }
     }
 
-    @Test("`queue consume` refuses a command that does not exist before it waits for an item")
-    func missingCommand() async throws {
-        try await withServer { server in
-            let result = await ToolFixture(server: server.connectString).run("queue", "consume", "/q", "--", "./absent")
-            #expect(result.status == 127 && result.errors.contains("cannot run ./absent"))
-        }
-    }
-
     @Test("`queue consume` does not count a delivery whose command could not be started")
     func vanishedCommand() async throws {
         try await withServer { server in

@@ -21,6 +21,8 @@ struct PlantedTable {
         "votesWithEmptyDisk": 48, "revivesSessions": 522, "removesByName": 44, "closesBeforeRepairs": 132,
         "countsRefusals": 267, "handsOnGaps": 182, "trustsEveryFollower": 56,
     ]
+    /// The known runs with `--services`, where a bug can have the same name as one of the cluster's.
+    private static let knownServiceRuns: [String: UInt64] = ["tellsLongerTimeout": 727]
 
     let arguments: SimulateArguments
     private let bugs: [String]
@@ -79,7 +81,8 @@ struct PlantedTable {
         var row = Row(index: index, bug: bug)
         let start = ContinuousClock.now
         let all = 0..<arguments.seeds * UInt64(runs.count)
-        let known = knownRuns[bug].map { ($0 - 1..<$0).clamped(to: all) } ?? 0..<0
+        let knownRun = (arguments.isServices ? knownServiceRuns : knownRuns)[bug]
+        let known = knownRun.map { ($0 - 1..<$0).clamped(to: all) } ?? 0..<0
         for run in [known, all].joined() {
             let (turn, profile) = run.quotientAndRemainder(dividingBy: UInt64(runs.count))
             let seed = arguments.first + turn

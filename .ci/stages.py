@@ -19,7 +19,7 @@ TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheu
                "endings,old_followers,reconnections,"
                "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py Tests/Interop/interop/{deployments,production,recovery}")
-SHELL = (".ci/{linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
+SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
@@ -79,7 +79,7 @@ STAGES = [
         "swift format lint -s -r -p --configuration .swift-format Sources Recipes Benchmarks Tests Package.swift",
     ]),
     Stage("build", "quick", "the debug build with all tests; warnings and undeclared imports are errors", [
-        "swift build --build-tests --explicit-target-dependency-import-check error",
+        ".ci/fast-malloc swift build --build-tests --explicit-target-dependency-import-check error",
     ]),
     Stage("demo", "quick", "the README's demo", ["swift run --skip-build conclave demo"], needs=["build"]),
     Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
@@ -92,10 +92,10 @@ STAGES = [
     ], needs=["build"]),
 
     Stage("macos", "gate", "the libraries and the tool type-check for the oldest supported macOS", [
-        ".ci/platforms macos conclave RecipesEmbedded RecipesTesting",
+        ".ci/fast-malloc .ci/platforms macos conclave RecipesEmbedded RecipesTesting",
     ]),
     Stage("release", "gate", "the optimised build of the tool, the simulator and the benchmarks that stages run", [
-        f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} swift build -c release -debug-info-format none",
+        f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} .ci/fast-malloc swift build -c release -debug-info-format none",
     ]),
     Stage("micro", "gate", "instructions and allocations stay within their limits", [
         ".build/release/MicroBenchmarks check",
@@ -168,7 +168,9 @@ STAGES = [
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
          "swift test --package-path Tests/Compatibility/Scopes --scratch-path .build/scopes --sanitize=thread"),
     ], limit_minutes=15),
-    Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [".ci/platforms"]),
+    Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [
+        ".ci/fast-malloc .ci/platforms",
+    ]),
     Stage("oldest-swift", "deep", "the build, all Swift tests and the first program with Swift 6.2", [
         ".ci/debian-swift x86-64",
     ], limit_minutes=45),

@@ -13,9 +13,11 @@ extern void *__libc_calloc(size_t count, size_t size);
 extern void *__libc_realloc(void *old, size_t size);
 extern void *__libc_memalign(size_t alignment, size_t size);
 
-static int64_t allocations;
+// Every case runs on one thread. Other threads, such as those of a client that has just been closed, allocate at
+// unpredictable times.
+static _Thread_local int64_t allocations;
 
-static void count(void) { __atomic_fetch_add(&allocations, 1, __ATOMIC_RELAXED); }
+static void count(void) { allocations += 1; }
 
 void *malloc(size_t size) {
     count();
@@ -46,7 +48,7 @@ int posix_memalign(void **result, size_t alignment, size_t size) {
     return 0;
 }
 
-int64_t benchmark_allocations(void) { return __atomic_load_n(&allocations, __ATOMIC_RELAXED); }
+int64_t benchmark_allocations(void) { return allocations; }
 
 #else
 

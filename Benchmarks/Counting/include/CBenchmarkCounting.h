@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-/// How often memory was asked for so far, in all threads; -1 where this C library offers no way to know.
+/// Returns the number of allocations that the calling thread has made, or -1 if they cannot be counted here.
 int64_t benchmark_allocations(void);
 
 /// Nothing, at the first and behind the last instruction that counts.

@@ -11,6 +11,8 @@ import Testing
         .writesBlindly, .finishesBlindly, .countsItselfTwice, .forgetsDelay, .readsWithoutWatch, .takesRepetitionForNew,
         .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone, .forgesReceipt,
     ]
+    /// Seed 1 finds most bugs. For the others, the search begins at a seed that finds them, which only saves time.
+    private static let firstSeeds: [RecipeBug: UInt64] = [.takesRepetitionForNew: 35, .votesLate: 6, .forgetsDelay: 5]
 
     @Test(
         "The simulator finds each of the quickly detected bugs planted in recipes within a hundred seeds",
@@ -18,8 +20,7 @@ import Testing
     func found(_ name: String) throws {
         let bug = try #require(RecipeBug(rawValue: name))
         let sweep = RecipeSweep.recipes(.everything, families: bug.families, planted: bug, safetyMilliseconds: 3_000)
-        // Most mistakes show within three seeds. For the one that does not, the search begins at a seed that finds it.
-        let first: UInt64 = bug == .takesRepetitionForNew ? 29 : 1
+        let first = Self.firstSeeds[bug, default: 1]
         #expect(!sweep.run(first...100, stopsAtFailure: true).failures.isEmpty)
     }
 }

@@ -148,7 +148,7 @@ struct StoredSnapshotTests {
         #expect(throws: DecodingError.badLength(-2)) { try SnapshotCodec.nodeByteCount(ByteReader(data)) }
     }
 
-    @Test("A snapshot with a wrong magic number, version or checksum trailer is refused")
+    @Test("A snapshot with a wrong magic number, version or end marker is refused")
     func damaged() {
         let header = written { SnapshotCodec.writeHeader(into: &$0) }
         for index in 0..<8 {

@@ -31,7 +31,7 @@ import Testing
         #expect(talk.questions == 1)
     }
 
-    @Test("No ping confirmation is requested after a close, from a read-only server, or with a custom hold margin")
+    @Test("A client that is closing, read-only or has holdMargin set never asks whether pings may extend its locks")
     func noQuestion() throws {
         var talk = try Conversation()
         talk.establish()

@@ -42,7 +42,7 @@ struct CodableValueTests {
         #expect(try snapshot.value(of: "key") == value)
     }
 
-    @Test("Codable values are stored in queues and configurations in an encoding that depends only on their type")
+    @Test("A Codable value is stored as JSON unless its type has its own encoding for queues or for configurations")
     func forms() async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path)

@@ -54,7 +54,7 @@ struct ChildListTests {
         }
     }
 
-    @Test("A listing without readers has all other children and the caller's own reader, after any random changes")
+    @Test("After random changes, a listing that omits other clients' read-lock nodes has all the remaining children")
     func withoutReaders() throws {
         var server = MachineHarness(ServerOptions().withoutTurnBudget)
         let client = try server.connect().id

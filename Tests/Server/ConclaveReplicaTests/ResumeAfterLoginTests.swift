@@ -252,7 +252,7 @@ struct ResumeAfterLoginTests {
         #expect(scene.server.closed == [id: .unknownSession(scene.session.session)])
     }
 
-    @Test("A read-only server resumes only its own sessions", arguments: [false, true])
+    @Test("A read-only server resumes a local session, and refuses a global one", arguments: [false, true])
     func readOnly(isLocal: Bool) throws {
         var scene = try Scene(isLocal: isLocal)
         scene.server.machine.stopServing(at: scene.server.moment)

@@ -214,7 +214,7 @@ struct HoldValidityTests {
         }
     }
 
-    @Test("A singleton is the leader exactly while its term is valid", arguments: [false, true])
+    @Test("A singleton is the leader from the start of its body until it resigns", arguments: [false, true])
     func singletonIsLeader(ownsSessions: Bool) async throws {
         try await Live.run { live in
             let singleton =

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("conclave elect", .live, .runs(.conclave))
 struct ElectToolTests {
-    @Test("`elect --repeat` rejoins after a lost term if its job got SIGHUP, and exits if the job got SIGTERM")
+    @Test("`elect --repeat` rejoins after a lost term if it was sent SIGHUP earlier, and exits if it was sent SIGTERM")
     func signalBeforeLoss() async throws {
         try await withServer { server in
             let (tool, log) = (ToolFixture(server: server.connectString), StartMark())

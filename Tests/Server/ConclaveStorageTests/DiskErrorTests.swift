@@ -110,6 +110,7 @@ import Testing
 
     @Test("A full disk is reported as full, and every acknowledged write is recovered once there is space")
     func fullDisk() throws {
+        var failures = 0
         for capacity in stride(from: 400, through: 40_000, by: 1500) {
             var disk = SimulatedDisk()
             disk.capacity = capacity
@@ -123,6 +124,7 @@ import Testing
                 try work(&opened, promised: &promised)
             } catch {
                 #expect(error.code == .full, "\(error)")
+                failures += 1
             }
             var image = (store?.disk ?? recovery.disk).afterCrash(.some, seed: UInt64(capacity))
             image.capacity = nil
@@ -130,6 +132,7 @@ import Testing
             #expect(recovered.lastZxid >= promised)
             #expect(after.holdsExactly(through: recovered.lastZxid))
         }
+        #expect(failures > 0, "no disk was small enough to fill up")
     }
 
     @Test("Appends into the preallocated part of a log succeed on a full disk")

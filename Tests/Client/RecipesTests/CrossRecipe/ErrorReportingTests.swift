@@ -49,6 +49,7 @@ struct ErrorReportingTests {
         let error = await #expect(throws: ZooKeeperError.self) { try await singleton.run { _ in } }
         #expect(error?.code == .unreachable)
         #expect(Self.failures(recorder).map(\.path) == ["/a"])
+        #expect(Self.failures(recorder).first?.reason?.contains("could not establish a session") == true)
     }
 
     @Test("A singleton throws at once if its path, connect string or ACL is invalid")

@@ -194,12 +194,16 @@ struct GroupTests {
             let watching = Group(try await live.connect(), at: live.path)
             var changes = watching.changes.makeAsyncIterator()
             try await group.withMembership(as: "a", payload: [3], beatingEvery: .milliseconds(5)) { member in
-                try await until { try await watching.members().first?.version ?? 0 >= 3 }
+                let version = try await Self.follow(&changes, until: ["a"]).members[0].version
+                try await until { try await watching.members().first?.version ?? 0 >= version + 3 }
                 try await member.beat()
+                // A second member causes the next change, which would also contain any reported heartbeat.
+                let other = try await group.join(as: "b")
+                let seen = try #require(try await changes.next())
+                #expect(seen.joined.map(\.name) == ["b"] && seen.changed.isEmpty)
+                await other.leave()
             }
             #expect(try await watching.members().isEmpty)
-            let seen = try #require(try await changes.next())
-            #expect(seen.changed.isEmpty)
         }
     }
 

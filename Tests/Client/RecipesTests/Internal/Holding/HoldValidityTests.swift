@@ -185,7 +185,8 @@ struct HoldValidityTests {
             let write = ZooKeeperError(.cancelled).afterWrite()
             let duringWrite = try #require(try await error(after: { $0.lose(.windowLapsed) }, throwing: write))
             #expect(duringWrite.isUnavailable && duringWrite.isOutcomeUnknown)
-            #expect(try await error(after: { $0.lose(.windowLapsed) }, throwing: Failure())?.underlying is Failure)
+            let ownError = try #require(try await error(after: { $0.lose(.windowLapsed) }, throwing: Failure()))
+            #expect(ownError.underlying is Failure && !ownError.isUnavailable)
             let expired = try await error(after: { hold in
                 // The loss cancels the body, so the expiry runs in a task of its own.
                 try await Task {

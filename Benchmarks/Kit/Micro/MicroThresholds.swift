@@ -124,14 +124,14 @@ package struct MicroThresholds: Equatable, Sendable {
         _ name: String, _ what: String, _ count: Double?, _ limit: Double, _ judgement: inout Judgement
     ) {
         guard let count else { return }
-        let found = String(format: "%.2f", count)
+        let (found, allowed) = (String(format: "%.2f", count), String(format: "%.2f", limit))
         if count > limit {
             let share = limit > 0 ? String(format: ", %.0f%% too many", (count / limit - 1) * 100) : ""
-            judgement.failures.append(
-                "\(name): \(found) \(what), the limit is \(String(format: "%.2f", limit))\(share)")
+            // Rounding would hide a small excess, such as one allocation in a thousand operations.
+            let shown = found == allowed ? "\(count)" : found
+            judgement.failures.append("\(name): \(shown) \(what), the limit is \(allowed)\(share)")
         } else if count < limit * Self.improvement, limit - count >= 1 {
-            judgement.notes.append(
-                "\(name): \(found) \(what), far below the limit of \(String(format: "%.2f", limit)): lower it")
+            judgement.notes.append("\(name): \(found) \(what), far below the limit of \(allowed): lower it")
         }
     }
 }

@@ -25,6 +25,13 @@ struct MicroThresholdsTests {
         #expect(failures == ["get: 301.00 instructions, the limit is 300.00, 0% too many"])
     }
 
+    @Test("A count that would round to its limit is reported with enough digits to show the excess")
+    func smallExcess() throws {
+        let thresholds = try MicroThresholds("platform \(Self.platform)\nread 300 0.00\n")
+        let counts = [MicroCounts(name: "read", instructions: 290, allocations: 0.001)]
+        #expect(thresholds.judge(counts, on: Self.platform).failures == ["read: 0.001 allocations, the limit is 0.00"])
+    }
+
     @Test("An extra allocation fails a micro benchmark even on another platform, where instructions are not compared")
     func allocations() throws {
         let judgement = try Self.thresholds().judge(Self.counts(get: 9_000, allocations: 2), on: "arm64-Linux")

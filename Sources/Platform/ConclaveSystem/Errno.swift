@@ -23,6 +23,7 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     package static let invalid = Errno(rawValue: EINVAL)
     package static let tooManyOpenFiles = Errno(rawValue: EMFILE)
     package static let tooManyOpenFilesInSystem = Errno(rawValue: ENFILE)
+    package static let argumentListTooLong = Errno(rawValue: E2BIG)
     package static let noBuffers = Errno(rawValue: ENOBUFS)
     package static let noMemory = Errno(rawValue: ENOMEM)
     package static let brokenPipe = Errno(rawValue: EPIPE)

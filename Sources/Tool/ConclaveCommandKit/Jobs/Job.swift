@@ -113,7 +113,7 @@ package final class Job: Sendable {
             // The command has not been tried yet, so the message must not blame it.
             throw ToolFailure(
                 "cannot start \(tool) as the \(JobGuard.name) of \(name): \(error.errno)",
-                status: ExitCode.notExecutable)
+                status: ExitCode.notExecutable, startError: error.errno)
         }
         if let hold, let window {
             Task.detached {
@@ -125,7 +125,8 @@ package final class Job: Sendable {
             }
         }
         if case .failed(let number) = await job.started.outcome() {
-            throw ToolFailure("cannot run \(name): \(Errno(rawValue: number))", status: ExitCode.notExecutable)
+            let cause = Errno(rawValue: number)
+            throw ToolFailure("cannot run \(name): \(cause)", status: ExitCode.notExecutable, startError: cause)
         }
         return job
     }

@@ -1,6 +1,7 @@
 import ConclaveArguments
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import RecipeLayouts
 import Recipes
 
@@ -186,7 +187,7 @@ extension QueueTool {
     }
 
     /// Runs the command for one item. If the command cannot be started, the item returns to the queue, and this
-    /// delivery is not counted.
+    /// delivery is counted only if the item may be the cause.
     private static func run(
         _ command: HeldCommand, for delivery: QueueDelivery<[UInt8]>, _ context: ToolContext
     ) async throws -> HeldCommand.Result {
@@ -194,6 +195,11 @@ extension QueueTool {
             return try await command.run(context) { () async throws(CancellationError) in
                 try await delivery.lost()
             }
+        } catch let failure as ToolFailure where failure.startError == .argumentListTooLong {
+            // The item's variables can exceed the system's limit for the environment. Unless that counts as a failed
+            // delivery, the item never becomes a dead letter, and blocks the queue.
+            try await delivery.giveBack()
+            throw failure
         } catch {
             try await delivery.putBack()
             throw error

@@ -1,5 +1,6 @@
 import ConclaveArguments
 import ConclaveCore
+import ConclaveSystem
 
 /// One command of the tool.
 package protocol ToolCommand: SendableMetatype {
@@ -93,10 +94,13 @@ package struct ToolFailure: Error, Sendable {
     /// Whether the command failed only because another client holds the resource. That is normal when several hosts try
     /// the same job, so `--quiet` and `--busy-status` apply to it.
     package let isBusy: Bool
+    /// The error of the system call that failed to start a job, if that is the cause.
+    let startError: Errno?
 
-    package init(_ message: String, status: Int32 = ExitCode.failed, isBusy: Bool = false) {
+    package init(_ message: String, status: Int32 = ExitCode.failed, isBusy: Bool = false, startError: Errno? = nil) {
         self.message = message
         self.status = status
         self.isBusy = isBusy
+        self.startError = startError
     }
 }

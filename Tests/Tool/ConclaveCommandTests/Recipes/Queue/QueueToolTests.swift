@@ -116,6 +116,19 @@ struct QueueToolTests {
         }
     }
 
+    @Test("`queue consume` counts a delivery whose environment is too large, so that the item cannot block the queue")
+    func oversizedEnvironment() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/q", "first", "second").status == 0)
+            // An item exceeds the limit only under a small stack limit, which this process cannot set for one test.
+            let consumer = ToolFixture(server: server.connectString, ["LARGE": String(repeating: "a", count: 8 << 20)])
+            #expect(await consumer.run("queue", "consume", "/q", "--deliveries", "1", "--", "true").status == 126)
+            #expect(await tool.run("queue", "take", "/q-dead", "--try").output == "first")
+            #expect(await tool.run("queue", "take", "/q", "--try").output == "second")
+        }
+    }
+
     @Test("`queue consume` passes empty, binary and large items unchanged to its command's standard input")
     func items() async throws {
         try await withServer { server in

@@ -49,8 +49,9 @@ def main(stages: Sequence[Stage], root: Path) -> int:
         os.environ.pop(name, None)
     options = parse(stages)
     if options.list:
+        width = max(len(stage.name) for stage in stages)
         for stage in select(stages, options.names or list(GROUPS)):
-            print(f"{stage.name:14} {stage.depth:6} {stage.summary}")
+            print(f"{stage.name:{width}} {stage.depth:6} {stage.summary}")
         return 0
     if missing := [program for program in ("git", "ps", "swift") if not shutil.which(program)]:
         print(f".ci/run: these programs are not in PATH: {', '.join(missing)}", file=sys.stderr)

@@ -56,8 +56,7 @@ def logged_zxids(server):
 
 def snapshot_files(server):
     """Each snapshot with its modification time, because a new snapshot may take the name of an old one."""
-    return {(path, os.stat(path).st_mtime_ns) for path in glob.glob(os.path.join(server.data, "version-2", "snapshot.*"))
-            if re.search(r"snapshot\.[0-9a-f]+$", path)}
+    return {(path, os.stat(path).st_mtime_ns) for path in server.snapshots()}
 
 
 class Ensemble:

@@ -129,6 +129,15 @@ def successor(server, make):
     return follower
 
 
+def leave_unfinished_snapshot(server):
+    """Adds the half of a snapshot that our server leaves when it is killed while it writes one."""
+    snapshots = server.snapshots()
+    expect(snapshots, "the server has written no snapshot")
+    stem, zxid = snapshots[-1].rsplit(".", 1)
+    unfinished = shutil.copy(snapshots[-1], f"{stem}.{int(zxid, 16) + 1:x}.tmp")
+    os.truncate(unfinished, os.path.getsize(unfinished) // 2)
+
+
 def exchange(first, second, seed, kill):
     """Writes with `first`, ends it, starts `second` on the data; changes it there and goes back."""
     with first(settings=SETTINGS, properties=PROPERTIES) as server:
@@ -139,6 +148,8 @@ def exchange(first, second, seed, kill):
         if server.kind == "conclave":
             no_mismatch(server)
         server.kill() if kill else server.stop()
+        if kill and server.kind == "conclave":
+            leave_unfinished_snapshot(server)
         for connection in connections + again:
             connection.close()
         other = successor(server, second)
@@ -216,7 +227,7 @@ def check_expiry_after():
 
 
 def check_tools():
-    """TxnLogToolkit and SnapshotFormatter read every file of ours; a damaged log is found by the former."""
+    """TxnLogToolkit and SnapshotFormatter read every finished file of ours."""
     with Ours(settings={**SETTINGS, "snapCount": "300", "autopurge.purgeInterval": "0"}, properties=PROPERTIES) as server:
         world(server, 15)
         state(server, [])
@@ -224,9 +235,10 @@ def check_tools():
         server.start()
         open_session(server.port).close_session()
         server.kill()
+        leave_unfinished_snapshot(server)
         folder = os.path.join(server.data, "version-2")
         logs = sorted((name for name in os.listdir(folder) if name.startswith("log.")), key=lambda n: int(n[4:], 16))
-        snapshots = sorted(name for name in os.listdir(folder) if name.startswith("snapshot."))
+        snapshots = server.snapshots()
         expect(logs and snapshots, f"files: {os.listdir(folder)}")
         transactions, last = 0, 0
         for name in logs:
@@ -243,10 +255,10 @@ def check_tools():
             expect(f"Counted {len(lines)} " in output or not lines or "EOF reached" in output,
                    f"TxnLogToolkit on {name} ends with {output[-300:]}")
         nodes = 0
-        for name in snapshots:
-            status, output, errors = java("org.apache.zookeeper.server.SnapshotFormatter", [os.path.join(folder, name)])
+        for path in snapshots:
+            status, output, errors = java("org.apache.zookeeper.server.SnapshotFormatter", [path])
             expect(status == 0 and "Exception" not in output + errors,
-                   f"SnapshotFormatter on {name}: {status} {output[-500:]} {errors[-1500:]}")
+                   f"SnapshotFormatter on {path}: {status} {output[-500:]} {errors[-1500:]}")
             nodes += output.count("cZxid = ")
         expect(transactions > 1000 and nodes > 0, f"{transactions} transactions, {nodes} nodes")
         return f"{len(logs)} logs with {transactions} transactions, {len(snapshots)} snapshots with {nodes} nodes"

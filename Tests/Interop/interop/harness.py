@@ -346,6 +346,12 @@ class Server:
         lines = (word(self.port, "mntr") or "").splitlines()
         return dict(line.split("\t", 1) for line in lines if "\t" in line)
 
+    def snapshots(self):
+        """The paths of the uncompressed snapshots, oldest first. Our unfinished ones end in `.tmp` and are left out."""
+        zxids = {path: found[1] for path in glob.glob(os.path.join(self.data, "version-2", "snapshot.*"))
+                 if (found := re.search(r"snapshot\.([0-9a-f]+)$", path))}
+        return sorted(zxids, key=lambda path: int(zxids[path], 16))
+
     def resident_kilobytes(self):
         with open(f"/proc/{self.pid}/status") as file:
             return int(re.search(r"VmRSS:\s+(\d+)", file.read()).group(1))

@@ -68,11 +68,11 @@ class Site:
         """Makes a log, a snapshot and a backup with all that the worlds have."""
         cell = Cell(self.worlds[0])
         files = os.path.join(self.server.data, "version-2")
-        before = set(glob.glob(files + "/snapshot.*"))
+        before = set(self.server.snapshots())
 
         def new_snapshot():
             cell.client.set("/", b"")
-            for path in set(glob.glob(files + "/snapshot.*")) - before:
+            for path in set(self.server.snapshots()) - before:
                 with cell.start(f"snapshot {path}") as run:
                     return run.finish().status == 0 and path
             return None

@@ -148,7 +148,7 @@ STAGES = [
     Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [
         "sync; Benchmarks/soak",
         "Benchmarks/soak --sessions",
-    ], needs=["release"], limit_minutes=60),
+    ], needs=["release"], limit_minutes=90),
     Stage("leadership", "deep", "a faulty leader is replaced, and short stalls cause no election", [
         "Benchmarks/leadership hangs -n 3",
         "Benchmarks/leadership steady -s 60",

@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 
+from .ensemble import logged_zxids
 from .generator import COMPUTED, Generator, Request
 from .harness import *
 from .jute import *
@@ -138,7 +139,26 @@ def leave_unfinished_snapshot(server):
     os.truncate(unfinished, os.path.getsize(unfinished) // 2)
 
 
-def exchange(first, second, seed, kill):
+def skipped_zxids(server):
+    """The last missing zxid of each gap within an epoch of the server's logs."""
+    zxids = sorted(logged_zxids(server))
+    return [following - 1 for one, following in zip(zxids, zxids[1:]) if following > one + 1 and following >> 32 == one >> 32]
+
+
+def has_gap_between_logs(server):
+    """Whether the server happened to begin a new log just after it had skipped a zxid."""
+    return any(os.path.exists(os.path.join(server.data, "version-2", f"log.{zxid + 1:x}")) for zxid in skipped_zxids(server))
+
+
+def send_multi_with_null_path(connection):
+    """Makes Apache 3.8.0 skip a zxid, which our server accepts only between two entries of one log.
+
+    Apache's server begins a new log at a random moment, but never within its first snapCount / 2 transactions.
+    """
+    connection.call(MULTI, multi_([(SET_DATA, set_data_(None, b""))]))
+
+
+def exchange(first, second, seed, kill, attempts=3):
     """Writes with `first`, ends it, starts `second` on the data; changes it there and goes back."""
     with first(settings=SETTINGS, properties=PROPERTIES) as server:
         connections = world(server, seed)
@@ -152,6 +172,9 @@ def exchange(first, second, seed, kill):
             leave_unfinished_snapshot(server)
         for connection in connections + again:
             connection.close()
+        if server.kind != "conclave" and has_gap_between_logs(server) and attempts > 1:
+            # Our server rightly refuses such files, because they look as if the end of a log had been lost.
+            return exchange(first, second, seed, kill, attempts - 1)
         other = successor(server, second)
         count = len(before["tree"])
         with other:
@@ -164,6 +187,7 @@ def exchange(first, second, seed, kill):
             for number in range(50):
                 for connection in connections:
                     connection.ask(CREATE2, create_("/parent/next-", b"n%d" % number, flags=number % 4))
+            send_multi_with_null_path(connections[0])
             connections[0].ask(SET_DATA, set_data_("/big", b"y" * 500_000))
             connections[0].ask(DELETE, path_version_("/null"))
             connections[1].ask(SET_ACL, set_acl_("/acl0", OPEN))
@@ -175,6 +199,8 @@ def exchange(first, second, seed, kill):
             before, again = state(other, kept)
             before_zxid = other.zxid()
             other.kill() if kill else other.stop()
+        if other.kind != "conclave" and other.release == releases.OLDER:
+            expect(skipped_zxids(other), "Apache 3.8.0 has skipped no zxid after a multi with a null path")
         back = successor(other, first)
         with back:
             expect_equal(back.zxid(), before_zxid, "last zxid after the way back")

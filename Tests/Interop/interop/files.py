@@ -153,13 +153,16 @@ def has_gap_between_logs(server):
 def send_multi_with_null_path(connection):
     """Makes Apache 3.8.0 skip a zxid, which our server accepts only between two entries of one log.
 
-    Apache's server begins a new log at a random moment, but never within its first snapCount / 2 transactions.
+    Call this within the first snapCount / 2 transactions after a start, during which Apache's server begins no new log.
     """
     connection.call(MULTI, multi_([(SET_DATA, set_data_(None, b""))]))
 
 
 def exchange(first, second, seed, kill, attempts=3):
-    """Writes with `first`, ends it, starts `second` on the data; changes it there and goes back."""
+    """Writes with `first`, ends it, starts `second` on the data; changes it there and goes back.
+
+    If Apache's server leaves a gap between two logs, the check begins again, up to `attempts` times in all.
+    """
     with first(settings=SETTINGS, properties=PROPERTIES) as server:
         connections = world(server, seed)
         kept = [(connection.session, connection.password) for connection in connections]

@@ -19,10 +19,14 @@ struct DeadLetterTests {
             try await queue.put(QueuedJob(number: 1))
             try await queue.put(QueuedJob(number: 2))
             let counts = Shared<[Int]>([])
-            let failures = Shared(0)
-            let done = OneShot<Void>()
+            let reported = Shared<[Int]>([])
+            let (done, lastReported) = (OneShot<Void>(), OneShot<Void>())
+            let report: QueueConsumer<QueuedJob>.Listener = { delivery, _ in
+                reported.change { $0.append(delivery.count) }
+                if delivery.count == 3 { lastReported.fire(()) }
+            }
             let consumer = Task {
-                try await queue.consume(pauses: .none, onFailure: { _, _ in failures.change { $0 += 1 } }) { delivery in
+                try await queue.consume(pauses: .none, onFailure: report) { delivery in
                     guard delivery.item.number == 2 else {
                         counts.change { $0.append(delivery.count) }
                         throw InvalidQueueItem("cannot do it")
@@ -34,10 +38,12 @@ struct DeadLetterTests {
             let dead = queue.deadLetters
             #expect(try await dead.take(upTo: 1) == [Array("no JSON".utf8)])
             #expect(try await dead.take() == Array("{\"number\":1,\"text\":\"\"}".utf8))
+            // The dead letter exists before its failure is reported, and a cancelled consumer reports nothing.
+            try await lastReported.wait()
             consumer.cancel()
             await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await consumer.value }
             #expect(counts.value == [1, 2, 3])
-            #expect(failures.value == 3)
+            #expect(reported.value == [1, 2, 3])
             await queue.waitUntilClean()
             #expect(try await client.children(of: live.path).names == [])
             #expect(try await client.children(of: live.path + "-state/claims").names == [])

@@ -99,7 +99,12 @@ struct ErrorReportingTests {
             let (recorder, isFirst, restarted) = (ClientRecorder(), OneShot<Void>(), OneShot<Void>())
             let client = try await live.connect(options: recorder.options)
             let work: @Sendable (String) async throws -> Void = { node in
-                if isFirst.fire(()) { try await client.delete(node) } else { restarted.fire(()) }
+                if isFirst.fire(()) {
+                    // The loss can cancel the body before the answer arrives, so the delete runs in a task of its own.
+                    try await Task { try await client.delete(node) }.value
+                } else {
+                    restarted.fire(())
+                }
                 do { try await OneShot<Void>().wait() } catch { throw BillingFailure() }
             }
             let running = Task {

@@ -84,6 +84,8 @@ struct ValueAndNamingExamples {
                 }
             }
             #expect(owners.count == 2)
+            // The node exists before `register` has returned, and a cancelled `register` throws.
+            try await until { sessions.value.count >= 2 }
             staying.cancel()
             try await staying.value
         }

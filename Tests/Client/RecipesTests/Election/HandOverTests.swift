@@ -27,7 +27,7 @@ struct HandOverTests {
                 try await Live.waitUntil(waiting.count + 1, contendAt: live.path, with: client)
             }
             let chosen = try #require(try await election.candidates().first { $0.identity == "d" })
-            #expect(try await first.handOver(to: chosen))
+            #expect(try await first.handOver(to: chosen, within: .seconds(60)))
             #expect(!first.isLeading && first.loss == nil)
             let second = try await waiting[2].value
             #expect(second.token > first.token)
@@ -84,7 +84,7 @@ struct HandOverTests {
             let term = try await election.campaign()
             let other = Task { try await MasterElection(client, at: live.path).campaign() }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
-            let isTaken = try await term.handOver(to: try await election.candidates()[1])
+            let isTaken = try await term.handOver(to: try await election.candidates()[1], within: .seconds(60))
             try #require(isTaken)
             let next = try await other.value
             #expect(next.isLeading && next.token > term.token && term.loss == nil)

@@ -125,7 +125,7 @@ struct LockDelayTests {
             let passed = Task { try await election.campaign() }
             defer { passed.cancel() }
             try await Live.waitUntil(3, contendAt: live.path + "/election", with: client)
-            #expect(try await term.handOver(to: try await election.candidates()[1]))
+            #expect(try await term.handOver(to: try await election.candidates()[1], within: .seconds(60)))
             _ = try await next
             for (parent, count) in [("/lock", 2), ("/election", 3)] {
                 let names = try await client.children(of: live.path + parent).names

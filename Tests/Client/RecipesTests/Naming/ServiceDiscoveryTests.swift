@@ -59,6 +59,8 @@ struct ServiceDiscoveryTests {
             one = nil
             // The task that maintains the node holds the registration for a moment.
             try await until { !isAlive() }
+            // A weak reference is already nil before `deinit` has started the removal on that task's thread.
+            try await until { try await services.instances(of: "orders").isEmpty }
             await services.waitUntilClean()
             #expect(try await services.instances(of: "orders").isEmpty)
         }

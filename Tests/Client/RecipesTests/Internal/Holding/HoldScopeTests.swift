@@ -140,7 +140,8 @@ struct HoldScopeTests {
             let lock = ReadWriteLock(client, at: live.path)
             let outcome = await code {
                 try await lock.withWriteLock { grant in
-                    // At the request itself: the look-out sends one too.
+                    // The hold soon watches its own node. The answer to that request must not be the one that is lost.
+                    try await until { client.driver.load.registered > 0 }
                     _ = try? await StepTrigger(at: 1) { relay.loseNextAnswer() }.observe {
                         try await lock.downgrade(grant)
                     }

@@ -73,6 +73,8 @@ struct OutageToolTests {
         try await client.waitForChildren(1, of: "/m")
         await client.close()
         for tool in tools[1...] { _ = try await tool.lines(1) }
+        // A command is printed before it is acknowledged, and one without an acknowledgement is printed again.
+        try await console.poll("commands", "clients", "/c") { $0.output.contains("up to 0") }
         await first.stop()
         // `elect` reports only that its term is lost, so the test does not wait for its notice.
         for tool in tools[1...] {

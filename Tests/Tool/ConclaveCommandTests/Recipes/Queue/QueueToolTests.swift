@@ -73,7 +73,12 @@ struct QueueToolTests {
             let tool = ToolFixture(server: server.connectString)
             #expect(await tool.run("queue", "put", "/q/i", "it").status == 0)
             let consumer = ToolFixture(server: server.connectString)
-            async let consuming = consumer.run("queue", "consume", "/q/i", "--identity", "me", "--", "sleep", "600")
+            let started = StartMark()
+            defer { started.remove() }
+            let script = started.command + "exec sleep 600"
+            async let consuming = consumer.run("queue", "consume", "/q/i", "--identity", "me", "--", "sh", "-c", script)
+            // The claim exists before the consumer learns of it, and a claim that is cancelled then counts as a try.
+            try await started.wait()
             try await until { await tool.run("queue", "list", "/q/i").output.contains("with me") }
             consumer.interrupts.deliver(15)
             #expect(await consuming.status == 143)

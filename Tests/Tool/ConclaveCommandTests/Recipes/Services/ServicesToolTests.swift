@@ -26,6 +26,8 @@ struct ServicesToolTests {
                 await server.run("services", "register", "orders", "10.0.0.7:80", "--id", "7", "--meta", "zone=b")
             }
             try await client.waitForChildren(1, of: "/services/orders")
+            // The node exists before the registration is reported, and a cancelled registration reports nothing.
+            _ = try await server.lines(1)
             #expect(await tool.run("services", "list").output == "orders\n")
             #expect(await tool.run("services", "pick", "orders").output == "10.0.0.7:80\n")
             let listed = await tool.run("services", "list", "orders").output

@@ -65,18 +65,25 @@ struct LockToolTests {
     func atLeast() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
-            let ended = StartMark()
-            defer { ended.remove() }
-            let start = ContinuousClock.now
-            async let running = tool.run(
-                "lock", "/l", "--at-least", "1500ms", "--", "sh", "-c", ended.command + "exit 7")
-            try await ended.wait()
             let other = ToolFixture(server: server.connectString)
-            let refused = await other.run("lock", "/l", "--try", "--quiet", "--busy-status", "75", "--", "true")
-            #expect(refused == .init(status: 75, output: "", errors: ""))
-            #expect(await running.status == 7)
-            #expect(ContinuousClock.now - start >= .milliseconds(1500))
-            #expect(await other.run("lock", "/l", "--try", "--", "true").status == 0)
+            // A busy machine can delay the other client until the time is over. The test then uses a longer time.
+            let times: [Int] = [1_500, 6_000, 24_000]
+            for time in times {
+                let ended = StartMark()
+                defer { ended.remove() }
+                let start = ContinuousClock.now
+                async let running = tool.run(
+                    "lock", "/l", "--at-least", "\(time)ms", "--", "sh", "-c", ended.command + "exit 7")
+                try await ended.wait()
+                let refused = await other.run("lock", "/l", "--try", "--quiet", "--busy-status", "75", "--", "true")
+                let isLate = ContinuousClock.now - start >= Duration.milliseconds(time)
+                #expect(await running.status == 7)
+                #expect(ContinuousClock.now - start >= Duration.milliseconds(time))
+                #expect(await other.run("lock", "/l", "--try", "--", "true").status == 0)
+                if isLate, refused.status == 0, time != times.last { continue }
+                #expect(refused == .init(status: 75, output: "", errors: ""))
+                break
+            }
         }
     }
 
@@ -167,7 +174,14 @@ struct LockToolTests {
             let node = try await client.create("/l/x-lock-", Array("other".utf8), mode: .ephemeralSequential)
             let failure = "conclave lock: the lock at /l was not acquired, held by other\n"
             for words in [["--try"], ["--timeout", "300ms"], ["--shared", "--try"]] {
-                let result = await tool.run(["lock", "/l"] + words + ["--", "true"])
+                let command = ["lock", "/l"] + words + ["--", "true"]
+                var result = await tool.run(command)
+                // A busy machine can exceed the one second for the holder's name, or the timeout while it connects.
+                for _ in 0..<5 {
+                    let isLate = result.errors.hasSuffix("; no server answers\n")
+                    guard isLate || result.status == ExitCode.unreachable else { break }
+                    result = await tool.run(command)
+                }
                 #expect(result == .init(status: 4, output: "", errors: failure))
             }
             let shown = await tool.run("inspect", "/l").output

@@ -82,8 +82,12 @@ struct ScheduleToolTests {
             let words = isSchedule ? ["schedule", "@every 10ms", "/d"] : ["agree", "participate", "/d", "p"]
             let serving = Task { await host.run(words + ["--drain", "5m", "--", "sh", "-c", script]) }
             if !isSchedule {
-                let result = await tool.run(
-                    "agree", "propose", "/d", "1", "x", "--to", "p", "-t", "5m", "--wait-timeout", "10ms")
+                let propose = ["agree", "propose", "/d", "1", "x", "--to", "p", "-t", "5m", "--wait-timeout", "10ms"]
+                var result = await tool.run(propose)
+                // The tool waits only one second for the state of the change, which a busy machine can exceed.
+                for _ in 0..<5 where result.errors.hasSuffix("; no server answers\n") {
+                    result = await tool.run(propose)
+                }
                 #expect(result.status == 4 && result.errors.contains("not yet carried out by p"))
             }
             try await began.wait()

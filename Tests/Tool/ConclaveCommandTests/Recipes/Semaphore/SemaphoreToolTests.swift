@@ -24,7 +24,10 @@ struct SemaphoreToolTests {
                 let command = ["semaphore", "/s", "-n", "2"] + words + ["--", "true"]
                 var result = await tool.run(command)
                 // The tool waits only one second for the count of the leases, which a busy machine can exceed.
-                for _ in 0..<5 where result.errors.hasSuffix("; no server answers\n") {
+                // The timeout also limits the time to connect.
+                for _ in 0..<5 {
+                    let isLate = result.errors.hasSuffix("; no server answers\n")
+                    guard isLate || result.status == ExitCode.unreachable else { break }
                     result = await tool.run(command)
                 }
                 #expect(

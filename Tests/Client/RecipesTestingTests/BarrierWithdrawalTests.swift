@@ -9,6 +9,9 @@ import Testing
 /// A client enters a double barrier while the node of its last attempt waits for a connection to be removed.
 @Suite("Pending withdrawals from a double barrier", .live)
 struct BarrierWithdrawalTests {
+    /// A session that is cut off also expires in real time, which would end its withdrawal.
+    private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
+
     /// A barrier for one, whose member has withdrawn without a connection.
     private static func withdrawn(_ client: EnsembleClient, _ servers: TestEnsemble) async throws -> DoubleBarrier {
         let barrier = DoubleBarrier(client, at: "/round", count: 1)
@@ -21,7 +24,7 @@ struct BarrierWithdrawalTests {
     @Test("An attempt to enter a double barrier that times out behind a pending withdrawal sends no request")
     func timeouts() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try servers.ensembleClient()
+            let client = try servers.ensembleClient(options: Self.patient)
             let barrier = try await Self.withdrawn(client, servers)
             let steps = Mutex<[String]>([])
             await ClientStep.$observer.withValue({ step in steps.withLock { $0.append(step) } }) {
@@ -39,7 +42,7 @@ struct BarrierWithdrawalTests {
         arguments: [false, true])
     func goesOn(losesSession: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try servers.ensembleClient()
+            let client = try servers.ensembleClient(options: Self.patient)
             let barrier = try await Self.withdrawn(client, servers)
             let session = client.session
             async let entering = barrier.enter()

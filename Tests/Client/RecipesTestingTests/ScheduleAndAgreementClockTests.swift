@@ -90,7 +90,8 @@ struct ScheduleAndAgreementClockTests {
             _ = await first.result
             let second = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(1)) }
             for _ in 0..<3 {
-                try await ensemble.clock.untilWaiting()
+                // Only a proposal that has read the first timeout sleeps for this long.
+                try await ensemble.clock.untilWaiting(longerThan: .seconds(600))
                 // Behind its requests, in the same session.
                 for _ in 0..<5 { #expect(try await side.status(of: "1")?.decision == nil) }
                 try await ensemble.advance(by: .seconds(10))

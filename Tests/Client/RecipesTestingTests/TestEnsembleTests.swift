@@ -53,7 +53,7 @@ struct TestEnsembleTests {
                 try await group.waitForAll()
             }
             try await ensemble.recover()
-            try await onlooker.sync("/count")
+            try await Self.catchUp(onlooker)
             #expect(register.possible.contains(try await Self.count(with: onlooker)))
             #expect(register.overlaps == 0 && register.counted >= 12)
         }
@@ -76,6 +76,17 @@ struct TestEnsembleTests {
             }
         } catch let error as ZooKeeperError where error.isOutcomeUnknown || error.code == .holdLost {
             // The connection or the hold was lost: the next turn may do better.
+        }
+    }
+
+    /// Syncs until an answer comes, because an idle client may not have noticed yet that its connection is gone.
+    private static func catchUp(_ client: ZooKeeperClient) async throws {
+        while true {
+            do throws(ZooKeeperError) {
+                return try await client.sync("/count")
+            } catch {
+                guard error.code == .connectionLoss else { throw error }
+            }
         }
     }
 

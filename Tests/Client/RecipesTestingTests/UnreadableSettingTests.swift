@@ -15,7 +15,8 @@ struct UnreadableSettingTests {
             try await servers.advance(by: .seconds(1))
             _ = try await client.exists("/")
         }
-        try #require(isDone())
+        // The rounds do not wait for the setting's task, which may still be behind them.
+        try await until { isDone() }
     }
 
     @Test("A live setting catches up with a change for which the server sent no notification")

@@ -43,6 +43,8 @@ struct LocalQuorumTests {
                 _ = try await client.create("/a")
                 try await quorum.kill(1)
                 try await quorum.restart(1)
+                // The client may not have noticed yet that its connection is gone.
+                try await client.syncSurely()
                 #expect(try await client.exists("/a") != nil)
             }
         }

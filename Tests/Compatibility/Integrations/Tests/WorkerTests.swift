@@ -19,6 +19,8 @@ struct WorkerTests {
             let worker = try start("a", beside: servers)
             let first = try token(in: try await worker.line(with: "leads"))
             _ = try await worker.line(with: "did first")
+            // This client's server may be behind the worker's.
+            try await client.sync()
             let leader = try #require(try await master.leader())
             #expect(leader.identity == "a")
             #expect(leader.token.rawValue == first)

@@ -40,7 +40,8 @@ struct CommandChannelTests {
             let console = CommandChannel(try await live.connect(), at: live.path)
             let (a, b) = (Shared<[String]>([]), Shared<[String]>([]))
             let first = Self.start("a", try await live.connect(), at: live.path, a)
-            let second = Self.start("b", try await live.connect(), at: live.path, b)
+            let leaving = try await live.connect()
+            let second = Self.start("b", leaving, at: live.path, b)
             try await until { try await console.clients().count == 2 }
             var numbers: [Int32] = []
             for number in 0..<20 { numbers.append(try await console.publish("c\(number)")) }
@@ -51,6 +52,8 @@ struct CommandChannelTests {
             #expect(a.value == (0..<20).map { "c\($0)" } && b.value == a.value)
             second.cancel()
             _ = await second.result
+            // A cancelled run waits only briefly for the removal of its member node.
+            await leaving.cleaner.waitUntilIdle()
             let last = try await console.publish("alone")
             try await until { try await console.status(of: last)?.acknowledged.count == 1 }
             let pending = try #require(try await console.status(of: last)).pending
@@ -261,6 +264,7 @@ struct CommandChannelTests {
             let channel = CommandChannel(client, at: live.path, keeping: 3)
             let done = Shared<[String]>([])
             let run = Self.start("a", try await live.connect(), at: live.path, done)
+            try await Self.waitUntilKnown("a", channel)
             for number in 0..<100 { try await channel.publish("c\(number)") }
             _ = try await Self.waitUntilComplete(99, channel)
             await channel.waitUntilClean()

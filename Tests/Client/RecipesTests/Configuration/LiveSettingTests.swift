@@ -128,6 +128,8 @@ struct LiveSettingTests {
             try await scene.write(#"{"rate":5}"#)
             let setting = LiveConfiguration(
                 scene.client, at: scene.path, default: Old(), options: .init(backupFile: scene.file))
+            // The file can appear before the setting has a revision.
+            try await setting.ready()
             try await scene.until { FileManager.default.fileExists(atPath: scene.file) }
             try await scene.client.deleteSubtree(scene.path)
             try await scene.until { setting.revision == nil }

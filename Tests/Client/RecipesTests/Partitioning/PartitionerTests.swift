@@ -99,7 +99,8 @@ struct PartitionerTests {
             try await judge.wait { Self.isBalanced($0, over: ["a", "b"]) }
             // Eight were begun, four of them moved.
             #expect(judge.state.value.begun.values.reduce(0, +) == 12)
-            let c = Self.start("c", try await live.connect(), live, judge)
+            let survivor = try await live.connect()
+            let c = Self.start("c", survivor, live, judge)
             try await judge.wait { Self.isBalanced($0, over: ["a", "b", "c"]) }
             #expect(judge.state.value.begun.values.reduce(0, +) == 14)
             // One dies, and the one that assigns leaves.
@@ -120,6 +121,8 @@ struct PartitionerTests {
             c.cancel()
             _ = await c.result
             #expect(judge.state.value.owners.isEmpty)
+            // A cancelled run waits only briefly for the release of its shares.
+            await survivor.cleaner.waitUntilIdle()
             #expect(try await observer.holders(of: "s0").isEmpty)
         }
     }
@@ -143,6 +146,8 @@ struct PartitionerTests {
                     throw Problem()
                 }
             }
+            // The error cancels the task of the other share, which waits only briefly for its release.
+            await client.cleaner.waitUntilIdle()
             for share in ["good", "bad"] { #expect(try await partitioner.holders(of: share).isEmpty) }
             #expect(try await Group(client, at: live.path + "/members").members().isEmpty)
             await #expect(throws: ZooKeeperError(.badArguments, path: live.path)) {

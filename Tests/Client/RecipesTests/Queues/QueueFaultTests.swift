@@ -113,6 +113,8 @@ struct QueueFaultTests {
                 try await other.put("it")
                 if try await !attempt.value { #expect(try await other.take() == "it", "step \(step)") }
                 await queue.waitUntilClean()
+                // If the second consumer had to wait for the item's return, it leaves the line in the background.
+                await other.waitUntilClean()
                 #expect(try await other.count() == 0)
                 #expect(try await client.childrenIfPresent(of: live.path + "-state/takers") == [], "step \(step)")
                 guard trigger.hasFired else { break }

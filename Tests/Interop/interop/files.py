@@ -140,7 +140,7 @@ def leave_unfinished_snapshot(server):
 
 
 def skipped_zxids(server):
-    """The last missing zxid of each gap within an epoch of the server's logs."""
+    """For each gap within an epoch of the server's logs, the zxid just before the next logged transaction."""
     zxids = sorted(logged_zxids(server))
     return [following - 1 for one, following in zip(zxids, zxids[1:]) if following > one + 1 and following >> 32 == one >> 32]
 

@@ -322,7 +322,7 @@ class Generator:
             operation = self.random.choice([CHECK_WATCHES, REMOVE_WATCHES])
             kind = self.random.choice([1, 2, 3, 1, 2, 3, 0, 9])
             if path == "" and "/" in self.marks[self.slot]:
-                # Our server takes the empty path for the root here too, and Apache's does not; see `may_watch`.
+                # Through the empty path, our server finds a watch on the root, and Apache's server finds none.
                 path = "/"
             if self.marks[self.slot].get(path, "standard") != "standard":
                 # 3.8.0 keeps such a watch in both tables and takes it out of one at a time.

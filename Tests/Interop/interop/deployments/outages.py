@@ -53,6 +53,10 @@ def embedded_names(service: Service) -> None:
         expect(any(event.value == "warning" and "last known address" in event.details
                    for event in service.history.reports("other", start)), "a member warns of the failed lookup")
         service.start(gone)
+        # A lookup can time out in both outages, and a running member repeats a warning only after a minute.
+        for host in HOSTS:
+            if host != gone:
+                service.restart(host)
     service.check_history()
 
 

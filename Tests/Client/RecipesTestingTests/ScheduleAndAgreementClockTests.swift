@@ -90,9 +90,9 @@ struct ScheduleAndAgreementClockTests {
             _ = await first.result
             let second = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(1)) }
             for _ in 0..<3 {
-                // Only a proposal that has read the first timeout sleeps for this long.
+                // The second proposal sleeps this long only after it has adopted the first proposal's timeout.
                 try await ensemble.clock.untilWaiting(longerThan: .seconds(600))
-                // Behind its requests, in the same session.
+                // These reads use the proposal's session, so the server answers them after the proposal's requests.
                 for _ in 0..<5 { #expect(try await side.status(of: "1")?.decision == nil) }
                 try await ensemble.advance(by: .seconds(10))
             }

@@ -15,7 +15,7 @@ struct UnreadableSettingTests {
             try await servers.advance(by: .seconds(1))
             _ = try await client.exists("/")
         }
-        // The rounds do not wait for the setting's task, which may still be behind them.
+        // The setting's background task may not have reacted to the last jumps of the clock yet.
         try await until { isDone() }
     }
 

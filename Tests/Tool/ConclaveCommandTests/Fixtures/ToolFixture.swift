@@ -39,6 +39,20 @@ struct ToolFixture: Sendable {
         return Result(status: status, output: output.take(), errors: errors.take())
     }
 
+    /// Runs a command line that gives up waiting, and repeats it up to five times if the server answered too late.
+    ///
+    /// Such a command spends only one second on finding out what it was waiting for, and `--timeout` also limits the
+    /// time to connect. A busy machine can exceed both limits.
+    func runUntilAnswered(_ words: [String]) async -> Result {
+        var result = await run(words)
+        for _ in 0..<5 {
+            let connectedTooLate = words.contains("--timeout") && result.status == ExitCode.unreachable
+            guard connectedTooLate || result.errors.hasSuffix("; no server answers\n") else { break }
+            result = await run(words)
+        }
+        return result
+    }
+
     /// Repeats a command line until its result is the wanted one.
     func poll(_ words: String..., sourceLocation: SourceLocation = #_sourceLocation, isRight: (Result) -> Bool)
         async throws

@@ -174,14 +174,7 @@ struct LockToolTests {
             let node = try await client.create("/l/x-lock-", Array("other".utf8), mode: .ephemeralSequential)
             let failure = "conclave lock: the lock at /l was not acquired, held by other\n"
             for words in [["--try"], ["--timeout", "300ms"], ["--shared", "--try"]] {
-                let command = ["lock", "/l"] + words + ["--", "true"]
-                var result = await tool.run(command)
-                // A busy machine can exceed the one second for the holder's name, or the timeout while it connects.
-                for _ in 0..<5 {
-                    let isLate = result.errors.hasSuffix("; no server answers\n")
-                    guard isLate || result.status == ExitCode.unreachable else { break }
-                    result = await tool.run(command)
-                }
+                let result = await tool.runUntilAnswered(["lock", "/l"] + words + ["--", "true"])
                 #expect(result == .init(status: 4, output: "", errors: failure))
             }
             let shown = await tool.run("inspect", "/l").output

@@ -34,11 +34,7 @@ struct OnceToolTests {
                 await tool.run("once", "/m", "--identity", "ann", "--", "sh", "-c", script, mark.path)
             }
             try await mark.lines(1)
-            var busy = await other.run("once", "/m", "--try", "--", "true")
-            // The tool waits only one second for the holder's name, which a busy machine can exceed.
-            for _ in 0..<5 where busy.errors.hasSuffix("; no server answers\n") {
-                busy = await other.run("once", "/m", "--try", "--", "true")
-            }
+            let busy = await other.runUntilAnswered(["once", "/m", "--try", "--", "true"])
             #expect(busy.status == ExitCode.notAcquired && busy.errors.contains("held by ann"))
             #expect(await other.run("inspect", "/m").output.hasPrefix("/m: held by ann"))
             tool.interrupts.deliver(15)

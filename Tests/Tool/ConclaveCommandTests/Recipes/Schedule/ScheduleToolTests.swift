@@ -83,11 +83,7 @@ struct ScheduleToolTests {
             let serving = Task { await host.run(words + ["--drain", "5m", "--", "sh", "-c", script]) }
             if !isSchedule {
                 let propose = ["agree", "propose", "/d", "1", "x", "--to", "p", "-t", "5m", "--wait-timeout", "10ms"]
-                var result = await tool.run(propose)
-                // The tool waits only one second for the state of the change, which a busy machine can exceed.
-                for _ in 0..<5 where result.errors.hasSuffix("; no server answers\n") {
-                    result = await tool.run(propose)
-                }
+                let result = await tool.runUntilAnswered(propose)
                 #expect(result.status == 4 && result.errors.contains("not yet carried out by p"))
             }
             try await began.wait()

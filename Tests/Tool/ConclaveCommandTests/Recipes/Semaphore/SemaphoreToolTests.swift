@@ -21,15 +21,7 @@ struct SemaphoreToolTests {
             let lease = try await DistributedSemaphore(client, at: "/s", limit: 2, identity: "other").acquire(
                 permits: 2)
             for words in [["--try"], ["--timeout", "300ms"], ["--permits", "2", "--try"]] {
-                let command = ["semaphore", "/s", "-n", "2"] + words + ["--", "true"]
-                var result = await tool.run(command)
-                // The tool waits only one second for the count of the leases, which a busy machine can exceed.
-                // The timeout also limits the time to connect.
-                for _ in 0..<5 {
-                    let isLate = result.errors.hasSuffix("; no server answers\n")
-                    guard isLate || result.status == ExitCode.unreachable else { break }
-                    result = await tool.run(command)
-                }
+                let result = await tool.runUntilAnswered(["semaphore", "/s", "-n", "2"] + words + ["--", "true"])
                 #expect(
                     result
                         == .init(

@@ -113,6 +113,10 @@ static inline void conclave_keep_freed_memory(int bytes, int largest) {
 
 #endif
 
+/// Whether DNS confirms that a name which getaddrinfo(3) has called unknown has no address. glibc reports only the
+/// verdict of the last source in nsswitch.conf, so with `hosts: files dns myhostname` an outage looks the same. Blocks.
+int conclave_dns_denies_name(const char *name);
+
 /// The path by which this program was started, as realpath(3) resolves it now; null if that fails. The caller frees it.
 char *conclave_copy_executable_path(void);
 

@@ -1,3 +1,4 @@
+import CConclavePlatform
 import ConclaveLibC
 
 /// Turns names into addresses: getaddrinfo(3).
@@ -33,7 +34,8 @@ package enum Resolver {
         let result = getaddrinfo(host, nil, &hints, &list)
         guard result == 0 else {
             let message = result == EAI_SYSTEM ? Errno.current.description : String(cString: gai_strerror(result))
-            throw Failure(host: host, message: message, isUnknownName: result == EAI_NONAME)
+            let isUnknownName = result == EAI_NONAME && conclave_dns_denies_name(host) != 0
+            throw Failure(host: host, message: message, isUnknownName: isUnknownName)
         }
         defer { freeaddrinfo(list) }
         var addresses: [SocketAddress] = []

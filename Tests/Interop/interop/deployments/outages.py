@@ -14,9 +14,10 @@ from embedded_cases.verdict import expect, wait
 BRIDGE = "10.78.0.254"
 
 
-def use_name_server(service: Service) -> None:
+def use_name_server(service: Service, last_source: str = "") -> None:
     """Makes the hosts ask a name server on the bridge for every name that the hosts file lacks."""
-    (service.network.folder / "nsswitch.conf").write_text("hosts: files dns\n")
+    # With a source behind `dns`, such as Red Hat's `myhostname`, glibc reports an outage as an unknown name.
+    (service.network.folder / "nsswitch.conf").write_text(f"hosts: files dns {last_source}\n")
     settings = service.network.folder / "resolv.conf"
     settings.write_text(f"nameserver {BRIDGE}\n")
     run("mount", "--bind", settings, "/etc/resolv.conf")
@@ -62,7 +63,7 @@ def embedded_names(service: Service) -> None:
 
 def dedicated_names(service: Service) -> None:
     """Two dedicated servers elect a leader, and every client keeps its lock."""
-    use_name_server(service)
+    use_name_server(service, last_source="files")
     users = service.folder / "users"
     users.write_text(f"embedded:{service.secret}\n")
     settings = [f"conclave.users={users}", "4lw.commands.whitelist=srvr,isro",

@@ -79,6 +79,8 @@ struct JavaOptionsTests {
             ("", "-DsessionRequireClientSASLAuth=true", "did you mean -Dzookeeper.session"),
             ("", "-Dzookeeper.admin.forceHTTPS=true", "did you mean admin.forceHttps?"),
             ("", "-Dzookeeper.sslQuorum=true", "only in the file"),
+            ("", "-Dzookeeper.sslQuorom=true", "did you mean sslQuorum in the configuration file?"),
+            ("", "-Dquorum.auth.enableSasl=true", "did you mean quorum.auth.enableSasl in the configuration file?"),
             ("", "-Dzookeeper.quorum.auth.serverRequireSasl=true", "only in the file"),
             ("", "-Dzookeeper.conclave.openNodes=refuse", "only in the file"),
             ("secureClientPort=4", "-Dzookeeper.ssl.keyStore.location=/none", "trustStore.location"),
@@ -93,6 +95,35 @@ struct JavaOptionsTests {
             let error = #expect(throws: ZooKeeperError.self) { _ = try ServerSecurity(load(lines, server, common).0) }
             #expect(error?.message.contains(text) == true, "\(String(describing: error))")
         }
+    }
+
+    @Test("The refusal of a mistyped Java option advises the file for every key that an option cannot set")
+    func adviceCanBeFollowed() throws {
+        let lines = try memberLines()
+        for key in ConfigurationKey.all where key.protection?.request == .on {
+            let error = #expect(throws: ZooKeeperError.self) { try load(lines, "-Dzookeper.\(key.name)=true") }
+            var worksAsOption = true
+            do { _ = try load(lines, "-Dzookeeper.\(key.name)=true") } catch {
+                worksAsOption = !"\(error)".contains("only in the file")
+            }
+            let advice = worksAsOption ? "-Dzookeeper.\(key.name)?" : "\(key.name) in the configuration file?"
+            #expect(error?.message.contains(advice) == true, "\(key.name): \(String(describing: error))")
+        }
+    }
+
+    @Test(
+        "A misspelt security key causes only a warning if another line gives the same protection",
+        arguments: [
+            ("enforce.auth.scheme=sasl", "sessionRequireClientSASLAuth=true"),
+            ("enforce.auth.enable=true", "sessionRequireClientSASLAuth=true"),
+            ("sessionRequireClientSASLAut=true", "enforce.auth.enabled=true\nenforce.auth.schemes=sasl"),
+            ("audit.enabled=true", "audit.enable=true"),
+        ])
+    func harmlessSlip(slip: String, protection: String) throws {
+        let login = "-Djava.security.auth.login.config=/login"
+        #expect(throws: ZooKeeperError.self) { try load(slip, login) }
+        let warnings = try load(slip + "\n" + protection, login).1
+        #expect(warnings.contains { $0.contains("unknown key") })
     }
 
     @Test("Contradictory election intervals in the Java options are ignored with a warning, and other options apply")

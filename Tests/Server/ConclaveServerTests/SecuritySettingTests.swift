@@ -93,7 +93,8 @@ final class SecuritySettingTests {
             #expect(message?.contains("hush") != true)
             guard source != .program else { continue }
             let meant = source == .variable ? ServerEnvironment.variable(for: key.name) : key.name
-            #expect(message?.contains("did you mean \(meant)?") == true, "\(slip): \(message ?? "")")
+            let file = source == .javaOption && !key.isJavaOption ? " in the configuration file" : ""
+            #expect(message?.contains("did you mean \(meant)\(file)?") == true, "\(slip): \(message ?? "")")
         }
     }
 

@@ -94,7 +94,11 @@ struct ConfigurationParser {
         guard !entry.key.prefix(while: { !$0.isLetter }).contains(where: "#!;/".contains) else { return }
         // The row "admin." matches every key of the admin port that the server lacks, and so every misspelt one.
         let row = ConfigurationKey.find(entry.key)
-        let unknown = { (key: ConfigurationKey) in "unknown key \(entry.visibleKey); did you mean \(key.name)?" }
+        func unknown(_ key: ConfigurationKey) -> String {
+            let place =
+                if case .javaOption = entry.origin, !key.isJavaOption { " in the configuration file" } else { "" }
+            return "unknown key \(entry.visibleKey); did you mean \(key.name)\(place)?"
+        }
         if row == nil || row?.name == "admin.", let match = NearMiss.match(entry.key) {
             return noteSlip(entry, match, because: unknown(match.key))
         }
@@ -111,8 +115,7 @@ struct ConfigurationParser {
 
     /// Records an entry that has no effect because its name only resembles a protecting key.
     mutating func noteSlip(_ entry: ConfigurationEntry, _ match: NearMiss.Match, because reason: String) {
-        guard match.isCertain else { return suspect(entry, meaning: match.key, because: reason) }
-        reader.noteIneffective(entry, meaning: match.key, because: reason)
+        suspects.append(SuspectedSlip(entry: entry, key: match.key, reason: reason, isCertain: match.isCertain))
     }
 
     /// Records a ``SuspectedSlip``.

@@ -75,8 +75,10 @@ struct JavaOptions: Sendable {
         for word in options.filter({ !Self.isZooKeepers($0.key) }) + otherWords {
             parser.suspectSettings(inside: word)
             guard let match = NearMiss.match(word.key, isForeign: true) else { continue }
-            let meant = ConfigurationKey.prefix + match.key.name
-            parser.noteSlip(word, match, because: "unknown option \(word.visibleKey); did you mean -D\(meant)?")
+            let name = match.key.name
+            let meant =
+                match.key.isJavaOption ? "-D\(ConfigurationKey.prefix)\(name)" : "\(name) in the configuration file"
+            parser.noteSlip(word, match, because: "unknown option \(word.visibleKey); did you mean \(meant)?")
         }
         Self.take(entries, into: &parser)
         try checkRevocation(parser)
@@ -141,7 +143,7 @@ struct JavaOptions: Sendable {
 
 extension ConfigurationKey {
     /// Whether a Java option can set this key.
-    fileprivate var isJavaOption: Bool {
+    var isJavaOption: Bool {
         // Keys such as `skipACL` disable a safeguard. They stay ignored as options, so that an upgrade cannot weaken a
         // server.
         if case .word = effect { return false }

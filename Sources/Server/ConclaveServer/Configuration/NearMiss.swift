@@ -8,7 +8,7 @@ enum NearMiss {
     /// A protecting key that a name resembles.
     struct Match {
         let key: ConfigurationKey
-        /// Whether the name can only be a misspelling of the key. Otherwise the entry is a ``SuspectedSlip``.
+        /// Whether the name can only be a misspelling of the key. See ``SuspectedSlip``.
         let isCertain: Bool
     }
 

@@ -32,6 +32,8 @@ package struct StorageOptions: Sendable {
 
     /// The absolute path of `dataLogDir`, which the data directory records; `nil` if the given path is absolute.
     package var absoluteLogDirectory: String?
+    /// The absolute path of `dataDir`, which is recorded with that of the logs.
+    package var absoluteDataDirectory: String?
 
     package init() {}
 }

@@ -144,6 +144,7 @@ extension ServerConfiguration {
         // A standalone server cannot fetch data from another server, so it always creates a database, as Apache's does.
         options.autoCreate = createsDatabase || ensemble == nil
         options.writesDigest = digestEnabled
+        options.absoluteDataDirectory = FileDisk.absolute(dataDirectory)
         options.absoluteLogDirectory = FileDisk.absolute(logDirectory)
         return options
     }

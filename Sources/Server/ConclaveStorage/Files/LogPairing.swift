@@ -5,12 +5,13 @@ import ConclaveCore
 /// `dataLogDir` has neither file.
 ///
 /// ```
-/// "CNCLLOGS" | int version, 1 | long owner | long moves | string path | int Adler-32 of the bytes before
+/// "CNCLLOGS" | int version, 1 | long owner | long moves | string path | string dataPath, optional
+/// | int Adler-32 of the bytes before
 /// ```
-struct LogPairing: Equatable {
+struct LogPairing {
     private static let magic: Int64 = 0x434E_434C_4C4F_4753
-    /// A path has at most 4,096 bytes.
-    private static let byteLimit = 8192
+    /// Each path has at most 4,096 bytes.
+    private static let byteLimit = 12_288
 
     /// A random number that identifies the folder of snapshots.
     private let owner: Int64
@@ -18,6 +19,8 @@ struct LogPairing: Equatable {
     private let moves: Int64
     /// The absolute path of `dataLogDir`.
     let path: String
+    /// The absolute path of `dataDir`, by which a copy can be told from it. Release 3fe1dd86 does not record it.
+    private(set) var dataPath: String?
 
     /// Returns the record among the snapshots, or `nil` if there is none.
     static func read<D: Disk>(in directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError)
@@ -46,25 +49,39 @@ struct LogPairing: Equatable {
 
     /// Whether the folder of logs is the one that this record names.
     func isCurrent<D: Disk>(in directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
-        try Self.read(PathText.join(directory.logs, FileName.logOwner), &volume) == self
+        matches(try Self.read(PathText.join(directory.logs, FileName.logOwner), &volume))
+    }
+
+    private func matches(_ other: LogPairing?) -> Bool {
+        other?.owner == owner && other?.moves == moves && other?.path == path
     }
 
     /// Records that the logs are now in `path`, after a recovery has found them complete.
-    static func update<D: Disk>(_ directory: DataDirectory, path: String, seed: UInt64, _ volume: inout Volume<D>)
+    static func update<D: Disk>(
+        _ directory: DataDirectory, path: String, dataPath: String, seed: UInt64, _ volume: inout Volume<D>
+    )
         throws(StorageError)
     {
         let own = try read(in: directory, &volume)
         let isSeparate = directory.logs != directory.snapshots
         guard isSeparate || own != nil else { return }
         let theirs = try read(PathText.join(directory.logs, FileName.logOwner), &volume)
-        if own?.path != path || own != theirs {
+        if own?.path != path || own?.matches(theirs) != true {
             var random = SeededRandom(seed: seed ^ UInt64(bitPattern: magic))
             let next = LogPairing(
                 owner: own?.owner ?? Int64(bitPattern: random.next()),
-                moves: max(own?.moves ?? 0, theirs?.moves ?? 0) &+ 1, path: path)
+                moves: max(own?.moves ?? 0, theirs?.moves ?? 0) &+ 1, path: path, dataPath: dataPath)
             // The logs' record comes first, because `check` accepts one that is ahead.
             try volume.publish(next.bytes, as: FileName.logOwner, in: directory.logs)
             try volume.publish(next.bytes, as: FileName.logPlace, in: directory.snapshots)
+        } else if var own, own.dataPath != dataPath {
+            own.dataPath = dataPath
+            do throws(StorageError) {
+                try volume.publish(own.bytes, as: FileName.logPlace, in: directory.snapshots)
+            } catch {
+                // A server on a full disk must still start, so that it can purge. The next start writes the path.
+                guard error.code == .full else { throw error }
+            }
         }
         guard isSeparate else { return }
         // Earlier releases take a mark beside the snapshots as proof that the logs belong there.
@@ -77,8 +94,10 @@ struct LogPairing: Equatable {
     private static func read<D: Disk>(_ file: String, _ volume: inout Volume<D>) throws(StorageError) -> LogPairing? {
         try volume.readSealed(file, magic: magic, limit: byteLimit) { reader throws(DecodingError) in
             let (owner, moves) = (try reader.readInt64(), try reader.readInt64())
+            let path = String(decoding: try reader.readBuffer() ?? [], as: UTF8.self)
+            let dataPath = reader.remaining > 0 ? try reader.readBuffer() : nil
             return LogPairing(
-                owner: owner, moves: moves, path: String(decoding: try reader.readBuffer() ?? [], as: UTF8.self))
+                owner: owner, moves: moves, path: path, dataPath: dataPath.map { String(decoding: $0, as: UTF8.self) })
         }
     }
 
@@ -87,6 +106,7 @@ struct LogPairing: Equatable {
             writer.writeInt64(owner)
             writer.writeInt64(moves)
             writer.writeBuffer(Array(path.utf8))
+            if let dataPath { writer.writeBuffer(Array(dataPath.utf8)) }
         }
     }
 }

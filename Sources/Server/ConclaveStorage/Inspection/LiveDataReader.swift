@@ -37,14 +37,19 @@ package struct LiveDataReader<D: Disk> {
         volume = Volume(disk: disk)
     }
 
-    /// Returns the `dataLogDir` that a server has recorded in `dataDirectory`, or `nil` if its logs are in that
-    /// directory or it has recorded nothing.
-    package static func recordedLogDirectory(of dataDirectory: String, on disk: D) throws(StorageError) -> String? {
+    /// Returns the `dataLogDir` and the `dataDir` that a server has recorded in `dataDirectory`, and whether that
+    /// directory holds log files. The result is `nil` if the server keeps its logs there, or has recorded nothing.
+    package static func recordedDirectories(in dataDirectory: String, on disk: D) throws(StorageError) -> (
+        logs: String, data: String?, hasLogs: Bool
+    )? {
         var volume = Volume(disk: disk)
         let directory = DataDirectory(dataDirectory: dataDirectory, logDirectory: dataDirectory)
         guard let pairing = try LogPairing.read(in: directory, &volume) else { return nil }
         // The directory itself may be mounted elsewhere than it is for the server.
-        return try pairing.isCurrent(in: directory, &volume) ? nil : pairing.path
+        guard try !pairing.isCurrent(in: directory, &volume) else {
+            return nil
+        }
+        return (pairing.path, pairing.dataPath, try !directory.logFiles(&volume).isEmpty)
     }
 
     /// The disk, for tests.

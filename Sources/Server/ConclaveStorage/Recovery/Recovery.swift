@@ -264,7 +264,8 @@ package struct Recovery<D: Disk> {
         parts.lastZxid = recovered.lastZxid
         parts.mark = try ConfirmedMark.establish(max(recovered.lastZxid, .zero), directory, &parts.volume)
         try LogPairing.update(
-            directory, path: options.absoluteLogDirectory ?? directory.logRoot, seed: options.seed, &parts.volume)
+            directory, path: options.absoluteLogDirectory ?? directory.logRoot,
+            dataPath: options.absoluteDataDirectory ?? directory.root, seed: options.seed, &parts.volume)
         parts.schedule.reset()
         // Count the replayed transactions towards the next snapshot, so that repeated crashes do not make the replay
         // ever longer.

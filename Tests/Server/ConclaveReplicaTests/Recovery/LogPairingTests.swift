@@ -24,7 +24,7 @@ import Testing
             #expect(try server.write(name, logs: place).before.contains("a"))
             let error = #expect(throws: StorageError.self) { try server.open(logs: before) }
             #expect(error?.code == .layout && error?.description.contains(place) == true, "\(place)")
-            let recorded = try LiveDataReader.recordedLogDirectory(of: "/data", on: server.disk)
+            let recorded = try LiveDataReader.recordedDirectories(in: "/data", on: server.disk)?.logs
             #expect(recorded == (place == "/data" ? nil : place))
             before = place
         }

@@ -110,7 +110,7 @@ struct FileSummary: Sendable {
     /// Reads a copy of the disk, on which it first completes an interrupted decision. Files that cannot be read count
     /// as missing, which is why errors are dropped here.
     init(_ disk: SimulatedDisk, logDirectory configured: String) {
-        logDirectory = (try? LiveDataReader.recordedLogDirectory(of: "/data", on: disk)) ?? configured
+        logDirectory = (try? LiveDataReader.recordedDirectories(in: "/data", on: disk))?.logs ?? configured
         if disk.paths.contains(where: { $0.hasPrefix(OperatedServer.folder + "log.") }) { logDirectory = "/data" }
         var files = StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: logDirectory)
         isInterrupted = (try? files.prepare()) == true

@@ -11,6 +11,8 @@ package struct BackupOrigin {
     package private(set) var plainAddress: String?
     /// The server's TLS client address, as `HOST:PORT`.
     package private(set) var secureAddress: String?
+    /// What the user must be told about the choice of the logs.
+    private(set) var warning: String?
 
     /// - Parameter path: a server's data directory or configuration file.
     package init(path: String, logDirectory: String?) throws {
@@ -31,7 +33,13 @@ package struct BackupOrigin {
             }
             secureAddress = configuration.secureEndpoint.flatMap { Self.address($0.host, $0.port) }
         }
-        if logs == nil { logs = try LiveDataReader.recordedLogDirectory(of: data, on: disk) }
+        if logs == nil {
+            switch try LogLocation(of: data) {
+            case .inside: break
+            case .recorded(let path, let doubt): (logs, warning) = (path, doubt)
+            case .unknown(let reason): throw StorageError(.layout, file: data, reason)
+            }
+        }
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs ?? data, disk: BackupDisk())
         try files.open()
         // Refuse a directory without logs, because a backup of only its snapshots would wrongly appear up to date.

@@ -54,6 +54,7 @@ package enum BackupTool: ToolCommand {
         guard !AdminAddress.isMeant(by: arguments.positional[1]) else { throw UsageError("BACKUP must be a folder") }
         let keepMilliseconds = try arguments.duration(keep)?.wholeMilliseconds
         let origin = try origin(arguments, ConnectionOptions.options(arguments, context))
+        if let warning = origin.warning { context.console.errorLine("\(Tool.name) backup: \(warning)") }
         let witness = try CommitWitness(arguments, context, for: origin)
         let backup = try Backup(
             of: origin, at: arguments.positional[1], checksDigests: !arguments.has(ignoreDigests),

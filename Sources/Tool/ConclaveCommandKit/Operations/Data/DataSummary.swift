@@ -7,7 +7,11 @@ import ConclaveWire
 enum DataSummary {
     /// Reads the newest intact snapshot and the logs that follow it, as a starting server would. Corruption is reported
     /// in a row instead of being thrown.
-    static func rows(_ files: inout LiveDataReader<FileDisk>, _ history: HistoryRecord?) -> [[String]] {
+    ///
+    /// - Parameter missingLogs: what to do if the place of the logs is unknown.
+    static func rows(_ files: inout LiveDataReader<FileDisk>, _ history: HistoryRecord?, missingLogs: String?)
+        -> [[String]]
+    {
         var rows = [["cluster id", history?.claim.settledID?.description ?? "none"]]
         if let parent = history?.ancestors.last { rows.append(["replaces", "\(parent)"]) }
         if let fork = history?.fork, fork.awaitsQuorum {
@@ -19,6 +23,7 @@ enum DataSummary {
             ]
         }
         if let successor = history?.successor { rows.append(["replaced by", "\(successor), so this copy is stale"]) }
+        if let missingLogs { return rows + [["last zxid", "not shown: " + missingLogs]] }
         defer { files.close() }
         do throws(StorageError) {
             try files.open()

@@ -61,11 +61,12 @@ package enum DataTool: ToolCommand {
             throw UsageError("\(option.name) belongs to 'conclave data recover'")
         }
         let numbers = try NumberOptions(arguments, isDry: arguments.has(dryRun))
-        let ((data, logs), now) = (try directories(arguments, context), SystemClock.wallTime())
+        let ((data, logs, missingLogs), now) = (try directories(arguments, context), SystemClock.wallTime())
+        if decision == .recover, let missingLogs { throw ToolFailure("\(data.visible()): \(missingLogs)") }
         var files = LiveDataReader(dataDirectory: data, logDirectory: logs, disk: FileDisk())
         var decisions = PendingDecisions(dataDirectory: data, disk: FileDisk())
         var rows = [["data directory", data.visible()]] + (logs == data ? [] : [["log directory", logs.visible()]])
-        rows += DataSummary.rows(&files, try decisions.history())
+        rows += DataSummary.rows(&files, try decisions.history(), missingLogs: missingLogs)
         if let decision {
             if !arguments.has(whileRunning), !arguments.has(dryRun) { try refuseRunningServer(in: data, logs) }
             var terms = DecisionTerms()
@@ -135,7 +136,10 @@ package enum DataTool: ToolCommand {
         return numbers.rows(report, in: "this copy")
     }
 
-    private static func directories(_ arguments: Arguments, _ context: ToolContext) throws -> (String, logs: String) {
+    /// Returns the directories of the snapshots and of the logs, and what to do if the place of the logs is unknown.
+    private static func directories(_ arguments: Arguments, _ context: ToolContext) throws -> (
+        String, logs: String, missingLogs: String?
+    ) {
         let path = arguments.positional[1]
         var disk = FileDisk()
         guard try disk.exists(path) else {
@@ -143,15 +147,21 @@ package enum DataTool: ToolCommand {
         }
         guard try !disk.exists(path + "/.") else {
             try checkDataDirectory(path)
-            let recorded = try LiveDataReader.recordedLogDirectory(of: path, on: disk)
-            return (path, arguments.text(logDirectory) ?? recorded ?? path)
+            if let logs = arguments.text(logDirectory) { return (path, logs, nil) }
+            switch try LogLocation(of: path) {
+            case .inside: return (path, path, nil)
+            case .unknown(let reason): return (path, path, reason)
+            case .recorded(let logs, let warning):
+                if let warning { context.console.errorLine("\(Tool.name) data: \(warning)") }
+                return (path, logs, nil)
+            }
         }
         let source = ConfigurationSource(
             file: path, environment: context.environment, hostName: HostFacts.current.hostName)
         // Configuration warnings are discarded here, because the server reports them itself.
         var warnings: [String] = []
         let configuration = try source.load(warnings: &warnings).configuration
-        return (configuration.dataDirectory, arguments.text(logDirectory) ?? configuration.logDirectory)
+        return (configuration.dataDirectory, arguments.text(logDirectory) ?? configuration.logDirectory, nil)
     }
 
     /// Throws unless `path` is a server's `dataDir`. The server would never find a decision in any other folder, such

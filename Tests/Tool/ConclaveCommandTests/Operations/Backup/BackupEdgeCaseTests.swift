@@ -228,4 +228,33 @@ struct BackupEdgeCaseTests {
             #expect(await scene.tool.run("restore", scene.backup, scene.folder + "/own").output.contains("chown -R"))
         }
     }
+
+    @Test("The tool never reads the original's logs for a copy of a data directory", arguments: [false, true])
+    func copiedDirectory(hasLogs: Bool) async throws {
+        try await Scene.with { scene in
+            let (original, copy) = (scene.folder + "/data", scene.folder + "/copy")
+            try copyFolder(original, to: copy)
+            let logs = scene.folder + "/logs/version-2/"
+            for name in try files.contentsOfDirectory(atPath: logs) where hasLogs && name.hasPrefix("log.") {
+                try files.copyItem(atPath: logs + name, toPath: copy + "/version-2/" + name)
+                // A stray log must not hide the real ones of the original.
+                try files.copyItem(atPath: logs + name, toPath: original + "/version-2/" + name)
+            }
+            let later = "\(try await scene.client.setData(at: "/a", to: [2]).mzxid)"
+            try files.createSymbolicLink(atPath: scene.folder + "/link", withDestinationPath: original)
+            for path in [original, scene.folder + "/link/"] {
+                let shown = await scene.tool.run("data", "show", path)
+                #expect(shown.output.contains(later) && shown.errors == "")
+            }
+            let shown = await scene.tool.run("data", "show", copy).output
+            #expect(!shown.contains(later) && shown.contains("--log-dir") == !hasLogs)
+            for words in [["backup", copy, scene.backup, "--offline"], ["data", "recover", copy, "--dry-run"]] {
+                let result = await scene.tool.run(words)
+                #expect((result.status == 0) == hasLogs && result.errors.contains("--log-dir") == !hasLogs, "\(words)")
+            }
+            guard hasLogs else { return }
+            #expect(await scene.tool.run("restore", scene.backup, scene.folder + "/new", "--unconfirmed").status == 0)
+            #expect(try await scene.data(at: "/a", in: scene.folder + "/new") == [1])
+        }
+    }
 }

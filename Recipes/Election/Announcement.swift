@@ -83,11 +83,14 @@ struct Announcement {
     }
 
     /// Returns the zxid at which an announcement last replaced a leader's node, or `nil` if none has.
-    static func latestReplacement(in election: String, with client: ZooKeeperClient) async throws(ZooKeeperError)
+    ///
+    /// - Parameter asked: the pending read of the election's node, if the caller has already sent it in a pipeline.
+    static func latestReplacement(in election: String, with client: ZooKeeperClient, asked: Pending<NodeData>?)
+        async throws(ZooKeeperError)
         -> Zxid?
     {
-        guard let node = try await client.dataIfPresent(at: election), Note(node.bytes) != nil else { return nil }
-        return node.stat.mzxid
+        let node = if let asked { try await asked.value() } else { try await client.data(at: election) }
+        return Note(node.bytes) == nil ? nil : node.stat.mzxid
     }
 
     /// Returns the fencing token of the first contender, for an observer: the noted token if an announcement re-created

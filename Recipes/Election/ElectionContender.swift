@@ -18,6 +18,13 @@ final class ElectionContender: LockContender {
     /// Whether the candidate has waited without getting a receipt, so that a leader may have replaced its node since.
     /// It is `false` while a latch may be waiting, beside which no term is renewed for an ``Announcement``.
     private var mayFollowAnnouncement = false
+    /// The read of the election's node that was sent behind the last listing. If that listing shows the candidate as
+    /// first, the read shows every announcement of the earlier leaders.
+    private var electionNode: Pending<NodeData>?
+
+    override func willList(in pipeline: inout Pipeline) {
+        electionNode = mayFollowAnnouncement ? pipeline.data(at: attempt.path) : nil
+    }
 
     override func listed(_ names: [String], special: [String], for own: ContenderName) {
         (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
@@ -30,6 +37,7 @@ final class ElectionContender: LockContender {
     }
 
     override func wait(_ own: inout Node, behind predecessor: ContenderName?) async throws(ZooKeeperError) -> Bool {
+        electionNode = nil
         if let offer, predecessor != nil {
             own = try await takeOver(from: offer.leader, offer: offer.name, own) ?? own
             return false
@@ -44,12 +52,13 @@ final class ElectionContender: LockContender {
     /// Looks for the node of a takeover whose reply was lost. That node has the next id.
     override func findReplacement(of own: inout Node) async throws(ZooKeeperError) -> Bool {
         let new = mayHaveTakenOver ? try await find(id.next) : nil
-        mayHaveTakenOver = false
+        (mayHaveTakenOver, electionNode) = (false, nil)
         if let new { (own, id) = (Node(name: new.name, czxid: new.czxid, isReplacement: true), id.next) }
         return new != nil
     }
 
     override func prepareGrant(_ own: inout Node) async throws(ZooKeeperError) -> Outcome {
+        defer { electionNode = nil }
         let outcome = try await super.prepareGrant(&own)
         guard outcome == .first, hasHandOverRecord || mayFollowAnnouncement else { return outcome }
         guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else { return .first }
@@ -131,7 +140,8 @@ final class ElectionContender: LockContender {
     private func replaceIfOvertaken(_ own: Node, by new: String) async throws(ZooKeeperError) -> Stat? {
         let record = hasHandOverRecord ? try await client.exists(node(HandOver.recordName)) : nil
         let announcement =
-            mayFollowAnnouncement ? try await Announcement.latestReplacement(in: attempt.path, with: client) : nil
+            mayFollowAnnouncement
+            ? try await Announcement.latestReplacement(in: attempt.path, with: client, asked: electionNode.take()) : nil
         if own.czxid < max(announcement ?? .zero, record?.mzxid ?? .zero) {
             return try await TermChange(attempt: attempt, identity: identity, replaced: [own.name.text], new: new)
                 .commit()

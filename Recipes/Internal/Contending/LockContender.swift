@@ -197,7 +197,7 @@ class LockContender {
 
     /// Lists the parent's children, leaving out the nodes of other recipes that only look like contenders.
     private func list(for own: ContenderName?) async throws(ZooKeeperError) -> [String] {
-        let children = try await watcher.list()
+        let children = try await watcher.list { willList(in: &$0) }
         // Most listings contain only ordinary contenders, so one pass here saves several over a long queue.
         let special = children.filter { !ForeignNodes.hasStandardName($0) || HoldMarker($0) != nil }
         try await foreignNodes.inspect(at: special, below: attempt.path, before: own, with: client)
@@ -273,6 +273,9 @@ class LockContender {
     func abandon(_ own: Node) { watcher.abandon(node(own.name.text)) }
 
     // MARK: - Hooks that a lock does not need
+
+    /// Lets a subclass send further requests in the round trip of a listing.
+    func willList(in pipeline: inout Pipeline) {}
 
     /// Lets a subclass inspect each listing. `special` holds the children that are not ordinary contenders.
     func listed(_ names: [String], special: [String], for own: ContenderName) {}

@@ -69,16 +69,19 @@ final class PredecessorWatcher {
 
     var hasPendingListing: Bool { listing != nil }
 
-    /// Adds a listing to `pipeline`. The next call of ``list()`` returns its result.
+    /// Adds a listing to `pipeline`. The next call of ``list(beside:)`` returns its result.
     func requestListing(in pipeline: inout Pipeline) {
         listing = (pipeline.names(below: parent, shortcuts?.scope), client.connectionNumber)
     }
 
     /// Returns the names of the parent's children, in any order. For a reader, a shortcut may omit the other readers.
-    func list() async throws(ZooKeeperError) -> [String] {
+    ///
+    /// - Parameter beside: appends further requests after the listing, unless the listing has been requested already.
+    func list(beside: (inout Pipeline) -> Void = { _ in }) async throws(ZooKeeperError) -> [String] {
         if listing == nil {
             var pipeline = Pipeline(client)
             requestListing(in: &pipeline)
+            beside(&pipeline)
             await pipeline.send()
         }
         guard let listing = listing.take() else { preconditionFailure("a listing must have been requested") }

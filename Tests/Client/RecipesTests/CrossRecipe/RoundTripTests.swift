@@ -66,6 +66,22 @@ struct RoundTripTests {
         }
     }
 
+    @Test("When a master's session ends, the next candidate leads one round trip after the notification")
+    func succession() async throws {
+        try await Live.run { live in
+            let (old, new, log) = (try await live.connect(), try await live.connect(), StepLog())
+            try await old.ensurePath(live.path)
+            // A candidate's node without a term behind it leaves no receipt, just as after a crash.
+            try await old.create(live.path + "/latch-", [], mode: .ephemeralSequential)
+            let next = Task { try await log.observe { try await MasterElection(new, at: live.path).campaign() } }
+            try await log.settle(at: 2, "answer exists", with: old)
+            await old.close()
+            let term = try await next.value
+            #expect(log.roundTrips == 1 && log.count("send getData") == 1)
+            await term.resign()
+        }
+    }
+
     @Test("A waiter whose predecessor gives up watches the holder instead, and gets the lock at its release")
     func givingUp() async throws {
         try await Live.run { live in

@@ -272,9 +272,11 @@ package struct ServerMachine: Sendable {
 
     /// Keeps alive the sessions that a learner reports as active. A follower passes an observer's report on at once,
     /// because the observer has already delayed it.
-    mutating func touched(_ touches: [SessionTouch], at moment: Moment) {
+    /// - Parameter coveringMilliseconds: for how long the learner may answer these sessions without another report.
+    mutating func touched(_ touches: [SessionTouch], coveringMilliseconds: Int64 = 0, at moment: Moment) {
         advance(to: moment)
-        for heard in touches where !sessions.touch(heard.session, now: now) {
+        let lastRequest = now.advanced(byMilliseconds: coveringMilliseconds)
+        for heard in touches where !sessions.touch(heard.session, now: lastRequest) {
             forwarder.touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds, reportingBy: now)
         }
     }

@@ -84,6 +84,11 @@ package struct ServerOptions: Sendable {
     /// How long a learner may wait for a PING before it reports a session's activity to its leader unasked.
     var touchReportMilliseconds: Int64 { Self.expiryLatenessMilliseconds - expiryBucketMilliseconds }
 
+    /// How much longer than its timeout a session and its connection wait for a required login. A silent session can
+    /// live that long on Apache's servers. kazoo must give up on a stalled login first, because it takes a closed
+    /// connection for a wrong password.
+    var extraLoginMilliseconds: Int64 { tickMilliseconds }
+
     var sessionTimeoutRange: ClosedRange<Int64> {
         let lower = max(1, minimumSessionTimeoutMilliseconds ?? 2 * tickMilliseconds)
         let upper = maximumSessionTimeoutMilliseconds ?? 20 * tickMilliseconds

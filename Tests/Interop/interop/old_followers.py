@@ -1,11 +1,42 @@
-"""A leader's first synchronisation of a follower that stores its epoch before its history (ZOOKEEPER-4643)."""
+"""What a leader does for followers of older releases, both Apache's and Conclave's."""
 
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from .earlier import built
 from .ensemble import Ensemble
-from .harness import expect_equal, wait_until
-from .jute import CREATE, EXISTS, create_, path_watch_
+from .harness import expect, expect_equal, wait_until
+from .jute import CREATE, EXISTS, create_, open_session, path_watch_
+from .rolling import runs
+
+EPHEMERAL = 1
+
+
+def check_expiry():
+    """A follower of a745ac62 reports only a session's first request in each tick of 2 s."""
+    with Ensemble("ccc") as ensemble:
+        runs(ensemble[2], built("a745ac62", "conclave"))
+        expect_equal(ensemble.start(3, 2), 3, "the leader")
+
+        def lifetime(number):
+            holder, watcher = open_session(ensemble[2].port, 4000), ensemble.session(2)
+            holder.ask(CREATE, create_(f"/{number}", flags=EPHEMERAL))
+            for _ in range(20 + 2 * number):
+                time.sleep(0.1)
+                sent = time.monotonic()
+                holder.call(EXISTS, path_watch_("/"))
+            wait_until(lambda: watcher.call(EXISTS, path_watch_(f"/{number}")).error, "the session ends", pause=0.05)
+            return time.monotonic() - sent
+
+        with ThreadPoolExecutor(10) as pool:
+            times = sorted(pool.map(lifetime, range(10)))
+        text = f"sessions of 4 s ended {times[0]:.2f} to {times[-1]:.2f} s after their last read"
+        expect(times[0] >= 4, text)
+        return text
 
 
 def check_old_follower():
+    """Apache's follower stores its epoch before its history (ZOOKEEPER-4643)."""
     with Ensemble("occ") as ensemble:
         ensemble.start(2, 3)
         ensemble.launch(1)
@@ -28,4 +59,5 @@ def check_old_follower():
 
 CHECKS = [
     ("quorum-old-follower", "Apache 3.8.0 gets a snapshot if a new leader needs it for a quorum", check_old_follower),
+    ("earlier-expiry", "no session of a follower of a745ac62 ends before its timeout", check_expiry),
 ]

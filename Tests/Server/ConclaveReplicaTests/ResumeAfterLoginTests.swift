@@ -101,7 +101,7 @@ struct ResumeAfterLoginTests {
             let reply = try scene.server.perform(.create("/1"), on: scene.owner)
             #expect(reply.header.error == .ok && reply.events.count == 1, "\(attempt)")
             // The timeout is 10 s and the tick 1 s. Without SASL no login can follow, so the session is never extended.
-            for _ in 0..<(schemes.contains(.sasl) ? 31 : 11) {
+            for _ in 0..<(schemes.contains(.sasl) ? 32 : 11) {
                 #expect(scene.isAlive && scene.server.closed[scene.owner] == nil, "\(attempt)")
                 try scene.make(attempt)
                 scene.pass(1_000)
@@ -174,6 +174,26 @@ struct ResumeAfterLoginTests {
         #expect(scene.server.closed[id] == (logsIn ? nil : .notExtended(scene.session.session)))
     }
 
+    @Test("A session outlasts kazoo's wait for the second step of a stalled login", arguments: [false, true])
+    func stalledLogin(isLocal: Bool) throws {
+        var scene = try Scene(isLocal: isLocal)
+        let id = try scene.resume().id
+        scene.pass(900)
+        _ = try scene.server.perform(.sasl(token: []), on: id)
+        scene.pass(10_000)
+        #expect(scene.isAlive && scene.server.closed[id] == nil)
+        scene.pass(200)
+        #expect(!scene.isAlive)
+    }
+
+    @Test("A completed login ends the extra tick that the session had for it", arguments: [false, true])
+    func exactAfterLogin(isLocal: Bool) throws {
+        var scene = try Scene(isLocal: isLocal)
+        try scene.logIn(scene.resume().id)
+        scene.pass(10_100)
+        #expect(!scene.isAlive)
+    }
+
     @Test("A connection that is logging in is closed when its session ends", arguments: [false, true], [false, true])
     func endDuringLogin(isLocal: Bool, isClosedByOwner: Bool) throws {
         var scene = try Scene(isLocal: isLocal)
@@ -208,7 +228,7 @@ struct ResumeAfterLoginTests {
         #expect(usesExtension == (level == .beforeLogin))
         pair.advance(milliseconds: 9_999)
         #expect(pair.leader.machine.tree.sessions[session.session] != nil)
-        pair.advance(milliseconds: 1_001)
+        pair.advance(milliseconds: usesExtension ? 2_001 : 1_001)
         #expect(try pair.reattach(session).answer?.timeoutMilliseconds == 0)
     }
 

@@ -172,4 +172,13 @@ import Testing
             }
         }
     }
+
+    @Test("Revalidating a session keeps the time that a learner's report has covered in advance")
+    func coveredTime() {
+        var expiry = SessionExpiry(bucketMilliseconds: 1)
+        expiry.add(session, timeoutMilliseconds: 4_000, now: at(0))
+        expiry.touch(session, now: at(2_000))
+        expiry.add(session, timeoutMilliseconds: 4_000, now: at(100))
+        #expect(expiry.end(of: session) == at(6_001))
+    }
 }

@@ -102,7 +102,7 @@ package struct LeaderInfo: Equatable, Sendable {
     }
 }
 
-/// The payload of ACKEPOCH: `int currentEpoch | claim`. The packet's zxid field holds the learner's last zxid.
+/// The payload of ACKEPOCH: `int currentEpoch | claim | byte 1`. The packet's zxid field holds the learner's last zxid.
 package struct AckEpoch: Equatable, Sendable {
     /// The epoch of the learner's current history. It is `nil` (-1 on the wire) if the learner had already accepted the
     /// new epoch, in which case this acknowledgement must not count towards the quorum.
@@ -110,20 +110,26 @@ package struct AckEpoch: Equatable, Sendable {
     /// The status of the learner's cluster id. It is sent only if the leader has sent its own status.
     package var history: HistoryClaim?
 
+    /// Whether the learner promises to report a session after each of its requests. Conclave's learners up to release
+    /// a745ac62 report only the first request in each tick. Like `history`, this is not sent to Apache's leaders.
+    package var reportsEveryRequest = false
+
     package init(currentEpoch: Int64?) { self.currentEpoch = currentEpoch }
 
     package init(_ data: [UInt8]?) throws(DecodingError) {
         var reader = ByteReader(data ?? [])
         let epoch = try reader.readInt32()
         currentEpoch = epoch == -1 ? nil : Int64(epoch)
+        reportsEveryRequest = reader.remaining == 1 || reader.remaining > 12
         history = try? HistoryClaim(from: &reader)
     }
 
-    /// The encoded payload: 4 bytes, or 16 bytes with `history`.
+    /// The encoded payload: 4 bytes, plus 12 with `history`, plus one with `reportsEveryRequest`.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 4)
         writer.writeInt32(currentEpoch.map(Int32.init(truncatingIfNeeded:)) ?? -1)
         history?.encode(into: &writer)
+        if reportsEveryRequest { writer.writeByte(1) }
         return writer.bytes
     }
 }

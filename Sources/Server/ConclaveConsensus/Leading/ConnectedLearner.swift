@@ -51,6 +51,8 @@ struct ConnectedLearner: Sendable {
     /// Whether the learner is known to sync its history before it stores the epoch. Apache's servers do so only from
     /// 3.8.5 and 3.9.2 on, and do not tell their version.
     var storesHistoryBeforeEpoch = false
+    /// Whether the learner is of an earlier release of Conclave; see ``AckEpoch/reportsEveryRequest``.
+    var reportsOncePerTick = false
     /// The newest transaction in the learner's log when it connected.
     var lastZxid = Zxid.zero
     /// The first packet of a learner that has lost data. It is held until a quorum confirms that this server still led
@@ -79,7 +81,7 @@ struct ConnectedLearner: Sendable {
     /// The send time of the latest answered ping. The learner still followed this leader at that time.
     private var followedAt: Instant?
     /// See ``LearnerInfo/leaseMilliseconds``.
-    private var leaseMilliseconds: Int32?
+    private(set) var leaseMilliseconds: Int32?
     /// The number of heartbeats since the learner was last heard.
     private var silentBeats = 0
 

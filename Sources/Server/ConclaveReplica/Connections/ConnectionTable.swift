@@ -237,12 +237,11 @@ struct ConnectionTable: Sendable {
         close(slot, .unknownSession(session))
     }
 
-    /// Sets the session timeout. A required login may take as long as a silent session can live on Apache's servers, so
-    /// that kazoo gives up on a slow login before the server closes the connection.
+    /// Sets the session timeout, and the deadline of a required login.
     private mutating func setTimeout(_ milliseconds: Int32, _ slot: Int) {
         slots[slot].sessionTimeoutMilliseconds = milliseconds
         guard !slots[slot].credentials.isAdmitted else { return }
-        logins.begin(slot, deadline: now.advanced(byMilliseconds: Int64(milliseconds) + options.tickMilliseconds))
+        logins.begin(slot, deadline: now.advanced(byMilliseconds: Int64(milliseconds) + options.extraLoginMilliseconds))
     }
 
     private mutating func respond(with session: SessionID, isReadOnly: Bool, _ slot: Int) {

@@ -46,8 +46,8 @@ struct LocalSessions: Sendable {
 
     mutating func touch(_ session: SessionID, now: Instant) { expiry.touch(session, now: now) }
 
-    mutating func extendUnproven(_ session: SessionID, now: Instant) -> Bool {
-        expiry.extendUnproven(session, now: now)
+    mutating func extendUnproven(_ session: SessionID, extraMilliseconds: Int64, now: Instant) -> Bool {
+        expiry.extendUnproven(session, extraMilliseconds: extraMilliseconds, now: now)
     }
 
     mutating func remove(_ session: SessionID) { expiry.remove(session) }

@@ -112,7 +112,9 @@ struct SessionTracker: Sendable {
             return connections.deny(session, isReadOnly: role == .readOnly, slot)
         }
         if let timeout = local.timeoutMilliseconds(of: session) {
-            guard local.extendUnproven(session, now: now) else { return connections.close(slot, .notExtended(session)) }
+            guard local.extendUnproven(session, extraMilliseconds: options.extraLoginMilliseconds, now: now) else {
+                return connections.close(slot, .notExtended(session))
+            }
             return connections.awaitLogin(session, timeoutMilliseconds: timeout, isReadOnly: role == .readOnly, slot)
         }
         guard role != .readOnly else { return connections.close(slot, .judgedElsewhere(session)) }
@@ -397,7 +399,8 @@ struct SessionTracker: Sendable {
         _ session: SessionID, purpose: RevalidationRequest.Purpose, now: Instant, _ pipeline: CommitPipeline
     ) -> Bool {
         guard isAlive(session, pipeline) else { return false }
-        return purpose == .beforeLogin ? expiry.extendUnproven(session, now: now) : expiry.touch(session, now: now)
+        guard purpose == .beforeLogin else { return expiry.touch(session, now: now) }
+        return expiry.extendUnproven(session, extraMilliseconds: options.extraLoginMilliseconds, now: now)
     }
 
     mutating func create(

@@ -14,9 +14,11 @@ package struct SessionExpiry: Sendable {
         var end: Int64
         /// The number of the bucket that currently holds the session. It is never later than ``end``.
         var filed: Int64
-        /// Until when ``extendUnproven(_:now:)`` may restart the timeout. It is `nil` if the session's own client has
+        /// Until when ``extendUnproven(_:extraMilliseconds:now:)`` may restart the timeout. It is `nil` if the session's own client has
         /// restarted the timeout last.
         var graceEnd: Instant?
+        /// Whether ``end`` includes the extra time for a login.
+        var awaitsLogin = false
     }
 
     private struct Bucket: Sendable {
@@ -47,12 +49,18 @@ package struct SessionExpiry: Sendable {
     /// When the session ends unless it is touched; `nil` for an unknown one.
     package func end(of session: SessionID) -> Instant? { entries[session].map { moment($0.end) } }
 
+    /// Whether the session's end includes the extra time for a login that has not been completed.
+    package func awaitsLogin(_ session: SessionID) -> Bool { entries[session]?.awaitsLogin == true }
+
     /// Starts tracking a session with its full timeout. A session that is already tracked gets the new timeout.
     package mutating func add(_ session: SessionID, timeoutMilliseconds: Int64, now: Instant) {
         let timeout = max(0, timeoutMilliseconds)
-        let end = end(now, timeout)
+        let known = entries[session]
+        var end = end(now, timeout)
+        // A learner's report may have covered requests that are still to come.
+        if let known, !known.awaitsLogin, known.timeoutMilliseconds <= timeout { end = max(end, known.end) }
         // A leader calls this for every ping, so a session stays in its bucket unless it now ends earlier.
-        let filed = entries[session]?.filed
+        let filed = known?.filed
         entries[session] = Entry(timeoutMilliseconds: timeout, end: end, filed: min(filed ?? end, end))
         if filed.map({ end < $0 }) ?? true { file(session, in: end) }
     }
@@ -64,6 +72,7 @@ package struct SessionExpiry: Sendable {
         guard let entry = entries[session] else { return false }
         let end = end(now, entry.timeoutMilliseconds)
         if end > entry.end { entries[session]?.end = end }
+        if end > entry.end, entry.awaitsLogin { entries[session]?.awaitsLogin = false }
         if entry.graceEnd != nil { entries[session]?.graceEnd = nil }
         return true
     }
@@ -73,13 +82,15 @@ package struct SessionExpiry: Sendable {
     /// That is possible until one timeout after the moment at which the session would have ended without such callers.
     /// The bound is a time and not a count, so that a stranger cannot use up what the session's client needs.
     ///
+    /// - Parameter extraMilliseconds: how much longer than the timeout the caller's login may take.
     /// - Returns: `false` if the session is unknown or the bound has passed.
-    package mutating func extendUnproven(_ session: SessionID, now: Instant) -> Bool {
+    package mutating func extendUnproven(_ session: SessionID, extraMilliseconds: Int64, now: Instant) -> Bool {
         guard let entry = entries[session] else { return false }
         let graceEnd = entry.graceEnd ?? moment(entry.end).advanced(byMilliseconds: entry.timeoutMilliseconds)
         guard now < graceEnd else { return false }
-        touch(session, now: now)
+        touch(session, now: now.advanced(byMilliseconds: extraMilliseconds))
         entries[session]?.graceEnd = graceEnd
+        entries[session]?.awaitsLogin = true
         return true
     }
 

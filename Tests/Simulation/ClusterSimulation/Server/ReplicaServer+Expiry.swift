@@ -8,7 +8,7 @@ extension ReplicaServer {
     static let endsOnTime = "a silent session ends at most 100 ms after its timeout"
 
     /// Fails the run if, after a tick, a session is overdue, has more time left than any activity could have given it,
-    /// or would end while the server sleeps.
+    /// or would end while the server sleeps. A pending login gives a session one more tick.
     mutating func checkSessionDeadlines(_ world: inout World) {
         guard let expiry = replica?.inPlace({ $0.sessionExpiry }), expiry.count > 0,
             let wakeUp = replica?.inPlace({ $0.nextDeadline })
@@ -18,7 +18,8 @@ extension ReplicaServer {
                 continue
             }
             let left = end.milliseconds(since: world.now)
-            if end <= world.now || left > timeout + 100 {
+            let login = expiry.awaitsLogin(session) ? cluster.timing.tickMilliseconds : 0
+            if end <= world.now || left > timeout + login + 100 {
                 world.fail(Self.endsOnTime, "session \(session) has \(left) ms left of a timeout of \(timeout) ms")
             } else if wakeUp > end {
                 world.fail(Self.endsOnTime, "the server sleeps past the end of session \(session)")

@@ -108,9 +108,9 @@ final class QueueCore<Item: QueueItem>: Sendable {
             let creates = batch
             do throws(ZooKeeperError) {
                 // Several items may have to wait for room that a later single item does not need.
-                let key: AdmissionGates.Key? =
-                    creates.count > 1 && settings.limit != nil ? nil : .put(NodeName(settings.path))
-                let isPut = try await call(key, waitPolicy) { expiry throws(ZooKeeperError) in
+                let need: AdmissionGates.Need? =
+                    creates.count > 1 && settings.limit != nil ? nil : .room(limit: settings.limit)
+                let isPut = try await call(need, waitPolicy) { expiry throws(ZooKeeperError) in
                     try await self.put(creates, waits: waitPolicy.waits, expiry)
                 }
                 guard isPut else { return false }
@@ -216,7 +216,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
-        return try await call(.take(NodeName(settings.path)), waitPolicy) { _ throws(ZooKeeperError) -> [Item]? in
+        return try await call(.itemToTake, waitPolicy) { _ throws(ZooKeeperError) -> [Item]? in
             try await self.get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await self.takeNow(upTo: count, snapshot)?.map(\.item)
             }
@@ -225,7 +225,7 @@ final class QueueCore<Item: QueueItem>: Sendable {
 
     /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
     func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await call(.take(NodeName(settings.path)), waitPolicy) { _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
+        try await call(.itemToClaim, waitPolicy) { _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
             try await self.get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await self.claimNow(snapshot)
             }
@@ -948,10 +948,10 @@ final class QueueCore<Item: QueueItem>: Sendable {
         try await client.awaitConnection(for: settings.path)
     }
 
-    /// Runs one put, take or claim within its deadline. A call that may wait and has a key is subject to the
+    /// Runs one put, take or claim within its deadline. A call that may wait and has a need is subject to the
     /// session's ``AdmissionControl``. A non-blocking call ends as soon as there is no connection.
     private func call<R: Sendable>(
-        _ key: AdmissionGates.Key?, _ waitPolicy: QueueWaitPolicy,
+        _ need: AdmissionGates.Need?, _ waitPolicy: QueueWaitPolicy,
         _ work: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let deadline =
@@ -959,9 +959,12 @@ final class QueueCore<Item: QueueItem>: Sendable {
             case .once: Deadline(whileConnected: client, path: settings.path)
             case .until(let deadline): deadline
             }
+        // Consumers that time out are no reason for a warning, because they do so whenever the queue is empty.
+        let recipe: String? = if case .room = need { "queue" } else { nil }
         let admission: Admission? =
-            if waitPolicy.waits, let key {
-                try await Admission(to: key, for: settings.path, of: client, by: deadline)
+            if waitPolicy.waits, let need {
+                try await Admission(
+                    .init(need, at: settings.path, warningAs: recipe), for: settings.path, of: client, by: deadline)
             } else {
                 nil
             }

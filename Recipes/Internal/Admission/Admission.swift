@@ -7,17 +7,31 @@ import Synchronization
 /// A call that has been abandoned holds back the session's other calls at its path until this object is deallocated.
 /// The task that cleans up after the call therefore keeps the object.
 final class Admission: Sendable {
+    /// What a call asks for.
+    struct Request {
+        let key: AdmissionGates.Key
+        /// The recipe's name in the warning about an overload, or `nil` if give-ups are no reason for a warning.
+        let recipe: String?
+
+        init(_ need: AdmissionGates.Need, at path: String, warningAs recipe: String?) {
+            (key, self.recipe) = (.init(path: NodeName(path), need: need), recipe)
+        }
+    }
+
     private enum Phase {
         case active
         case over
         case abandoned
     }
 
+    private static let warning =
+        "many calls have timed out or were cancelled, so this client holds further calls back; see "
+        + "docs/reference/RecipeCosts.md#overload"
+
     private let gates: AdmissionGates
     private let key: AdmissionGates.Key
     private let runtime: any ClientRuntime
     private let call: AdmissionGates.Control.Call
-    private let admittedAt: Instant
     private let phase = Mutex(Phase.active)
     /// Whether the call was held back.
     let hasWaited: Bool
@@ -32,27 +46,33 @@ final class Admission: Sendable {
     ///   - willWait: is called if the call is held back.
     /// - Throws: `deadlineExceeded` or `cancelled`, and nothing has been sent then.
     init?(
-        to key: AdmissionGates.Key, for path: String, of client: ZooKeeperClient, by deadline: Deadline,
+        _ request: Request, for path: String, of client: ZooKeeperClient, by deadline: Deadline,
         willWait: () -> Void = {}
     ) async throws(ZooKeeperError) {
         guard client.runtime.usesLockShortcuts else { return nil }
         let (gates, runtime, span) = (client.locals[AdmissionGates.self], client.runtime, deadline.span)
-        let call = AdmissionGates.Control.Call(start: span?.start ?? runtime.now, timeout: span?.length)
+        let call = AdmissionGates.Control.Call(start: span?.start ?? runtime.now, deadline: span?.end)
         var hasWaited = false
-        let isAdmitted = await gates.enter(call, at: key, until: span?.end, on: runtime) {
+        let isAdmitted = await gates.enter(call, at: request.key, on: runtime) { isOverloaded in
             hasWaited = true
             willWait()
+            guard isOverloaded, let recipe = request.recipe,
+                gates.takeWarning(about: request.key.path, now: runtime.now)
+            else { return }
+            client.tell(RecipeEvent(.failed, of: recipe, at: path, reason: Self.warning))
         }
         guard isAdmitted else {
             guard let span, !Task.isCancelled else { throw ZooKeeperError(.cancelled, path: path) }
             throw .timeout(at: path, after: (client, span.length))
         }
-        (self.gates, self.key, self.runtime, self.call, admittedAt) = (gates, key, runtime, call, runtime.now)
+        (self.gates, key, self.runtime, self.call) = (gates, request.key, runtime, call)
         self.hasWaited = hasWaited
     }
 
     deinit {
-        if phase.withLock({ $0 }) == .abandoned { gates.change(key, on: runtime) { control, _ in control.cleanedUp() } }
+        if phase.withLock({ $0 }) == .abandoned {
+            gates.change(key, on: runtime) { control, now in control.cleanedUp(now: now) }
+        }
     }
 
     /// Runs the call's work, and tells the control how it has ended.
@@ -70,8 +90,7 @@ final class Admission: Sendable {
             end(as: .abandoned) { control, now in control.abandoned(call, now: now) }
         }
         end(as: .over) { control, now in
-            guard case .success = result else { return control.ended() }
-            control.succeeded(call, admittedAt: admittedAt, now: now)
+            if case .success = result { control.succeeded(now: now) } else { control.ended() }
         }
         return try result.get()
     }

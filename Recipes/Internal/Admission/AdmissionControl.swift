@@ -8,22 +8,25 @@ import ConclaveCore
 /// client, where it costs no request.
 ///
 /// 1. No call is admitted while an abandoned call of the session is still being cleaned up.
-/// 2. While calls give up in quick succession, only a limited number are active at once. The limit grows when a call
-///    succeeds early in its timeout, shrinks when one succeeds late, and is halved when an active call gives up.
+/// 2. While calls give up in quick succession, only a limited number are active at once. The limit is halved when an
+///    active call gives up, and grows with the backlog when one succeeds. It does not apply to a call that has more than
+///    twice as much time as the last abandoned call had, because that call's failure says nothing about its chances.
 ///
-/// Calls are admitted in order of arrival. Only under the second rule is a call passed over, and only if it has used up
-/// a quarter of its timeout, because it would probably be abandoned too. For a call without a timeout, the age at which
-/// the last such call was cancelled stands in for the timeout. Past that age it is not passed over, so it cannot starve.
+/// **Why the limit does not sustain an overload.** It never shrinks because a call was slow, or gave up while it was
+/// held back. A call that has lost much of its time that way is not sent beside others, so it cannot halve the limit
+/// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back.
+///
+/// Calls are admitted in order of arrival. During an overload, however, a call that would probably give up too is passed
+/// over in favour of one with a later deadline; see ``nextPromising(now:)``.
 ///
 /// **Why this is safe.** Admission only delays a call's first request, which a slow network could do as well. It cannot
-/// cause a deadlock, because a held-back call waits only for calls that it would also queue behind on the servers.
-/// Calls for which that is not true bypass the control.
+/// cause a deadlock, because a held-back call waits only for calls that need the same thing; see ``AdmissionGates/Need``.
 struct AdmissionControl<Waiter> {
     /// One call of a recipe.
     struct Call {
         let start: Instant
-        /// The call's timeout, or `nil` if only a cancellation ends its wait.
-        let timeout: Duration?
+        /// When the call times out, or `nil` if only a cancellation ends its wait.
+        let deadline: Instant?
     }
 
     private struct Entry {
@@ -40,16 +43,18 @@ struct AdmissionControl<Waiter> {
     private var entries: ArraySlice<Entry> = []
     private(set) var waitingCount = 0
     private var lastNumber = 0
-    /// The calls with lower numbers than this have been passed over, so that a search need not visit them again.
-    private var firstPromising = 0
+    /// The calls with lower numbers than this have earlier deadlines than this, so a search need not visit them again.
+    private var passedOver = (number: 0, deadline: Instant.start)
     private var activeCount = 0
     private var abandonedCount = 0
     /// How many calls may be active during an overload.
-    private(set) var limit = 1
+    private(set) var limit = 1.0
+    /// When a call last succeeded or was cleaned up.
+    private var lastProgress = Instant.start
     private var giveUps: (since: Instant, count: Int)?
     private var overloadEnd: Instant?
-    /// The shortest time that a successful call has been active during this overload. Fewer calls would be no faster.
-    private var fastest: Duration?
+    /// The time that the last abandoned call had from its start.
+    private var patience = Duration.zero
     /// The age at which the last call without a timeout was cancelled.
     private var cancellationAge: Duration?
 
@@ -90,72 +95,88 @@ struct AdmissionControl<Waiter> {
     /// Admits the next held-back call if there is room, and returns its waiter. The driver calls this after every event
     /// and at the end of an overload, until the result is `nil`.
     mutating func admitNext(now: Instant) -> Waiter? {
-        guard waitingCount > 0, hasRoom(now: now) else { return nil }
+        guard waitingCount > 0, abandonedCount == 0,
+            let index = overloadEnd(now: now) == nil ? entries.startIndex : nextPromising(now: now)
+        else { return nil }
         activeCount += 1
-        guard overloadEnd(now: now) != nil, isAboutToGiveUp(entries[entries.startIndex].call, now: now) else {
-            return remove(at: entries.startIndex)
-        }
-        let promising = entries[index(from: firstPromising)...].firstIndex {
-            $0.waiter != nil && !isAboutToGiveUp($0.call, now: now)
-        }
-        // If all calls are about to give up, the newest has the best chance.
-        let index = promising ?? entries.endIndex - 1
-        firstPromising = entries[index].number
         return remove(at: index)
     }
 
     // MARK: - Ending
 
     /// Ends an active call that has succeeded.
-    mutating func succeeded(_ call: Call, admittedAt admission: Instant, now: Instant) {
+    ///
+    /// The limit grows at a pace that makes room for all held-back calls within a period, or within their timeout if
+    /// that is longer. The pace does not depend on the number of successes, because those are few if each call must
+    /// wait for another client's turn.
+    mutating func succeeded(now: Instant) {
         activeCount -= 1
-        guard overloadEnd(now: now) != nil else { return }
-        let duration = now.duration(since: admission)
-        let floor = min(duration, fastest ?? duration)
-        fastest = floor
-        // Queueing is measured against the time that the fastest call would have had to spare, so a slow disk or a
-        // long distance does not keep the limit down. All sessions raise their limits at the same moment, so they stop
-        // doing so well before their calls are late.
-        let (queueing, spare) = (duration - floor, (call.timeout ?? cancellationAge).map { $0 - floor })
-        if let spare, queueing > spare / 8 {
-            limit = max(1, limit - 1)
-        } else if waitingCount > 0, spare.map({ queueing <= $0 / 16 }) ?? true {
-            limit += 1
-        }
+        let last = exchange(&lastProgress, with: now)
+        guard waitingCount > 0, now > last else { return }
+        limit += Double(waitingCount) * min(1, now.duration(since: last) / max(Self.period, patience))
     }
 
     /// Ends an active call that has failed or has nothing to clean up, which says nothing about the load.
     mutating func ended() { activeCount -= 1 }
 
-    /// Ends an active call that has given up. No call is admitted until ``cleanedUp()`` follows.
+    /// Ends an active call that has given up. No call is admitted until ``cleanedUp(now:)`` follows.
     mutating func abandoned(_ call: Call, now: Instant) {
         activeCount -= 1
         abandonedCount += 1
         limit = max(1, limit / 2)
+        patience = min(now, call.deadline ?? now).duration(since: call.start)
         gaveUp(call, now: now)
     }
 
-    mutating func cleanedUp() { abandonedCount -= 1 }
+    mutating func cleanedUp(now: Instant) { (abandonedCount, lastProgress) = (abandonedCount - 1, now) }
 
     // MARK: - Private parts
 
     private func hasRoom(now: Instant) -> Bool {
-        abandonedCount == 0 && (activeCount < limit || overloadEnd(now: now) == nil)
+        abandonedCount == 0 && (activeCount < Int(limit) || overloadEnd(now: now) == nil)
     }
 
-    private func isAboutToGiveUp(_ call: Call, now: Instant) -> Bool {
-        let age = now.duration(since: call.start)
-        if let timeout = call.timeout { return age * 4 > timeout }
-        return cancellationAge.map { age * 4 > $0 && age <= $0 } ?? false
+    /// Returns the index of the call to admit during an overload, or `nil` if all must go on waiting.
+    ///
+    /// The only candidate is the first call that has three quarters of ``patience`` left, or as much time as the newest
+    /// call. Every call that it passes over therefore has an earlier deadline.
+    private mutating func nextPromising(now: Instant) -> Int? {
+        let enough = now.advanced(by: patience * 3 / 4)
+        let index = firstIndex(lastingUntil: min(enough, deadline(at: entries.endIndex - 1, now: now)), now: now)
+        let call = entries[index].call
+        if activeCount == 0 || expectedEnd(of: call) > now.advanced(by: patience * 2) { return index }
+        let isLate = deadline(at: index, now: now) < enough && now.duration(since: call.start) > patience / 4
+        return hasRoom(now: now) && !isLate ? index : nil
+    }
+
+    /// Returns the index of the first held-back call whose deadline is at least `least`, as that of the newest must be.
+    private mutating func firstIndex(lastingUntil least: Instant, now: Instant) -> Int {
+        let (oldest, newest) = (entries.startIndex, entries.endIndex - 1)
+        guard deadline(at: oldest, now: now) < least else { return oldest }
+        let first = least >= passedOver.deadline ? min(index(from: passedOver.number), newest) : oldest
+        let found = (first..<newest).first { entries[$0].waiter != nil && deadline(at: $0, now: now) >= least }
+        passedOver = (entries[found ?? newest].number, least)
+        return found ?? newest
+    }
+
+    /// A call without a timeout is expected to be cancelled at the same age as the last such call.
+    private func expectedEnd(of call: Call) -> Instant {
+        call.deadline ?? cancellationAge.map(call.start.advanced(by:)) ?? .distantFuture
+    }
+
+    /// A call without a timeout that has outlived its expected end has no deadline, so it cannot starve.
+    private func deadline(at index: Int, now: Instant) -> Instant {
+        let (call, end) = (entries[index].call, expectedEnd(of: entries[index].call))
+        return call.deadline == nil && end < now ? .distantFuture : end
     }
 
     private mutating func gaveUp(_ call: Call, now: Instant) {
-        if call.timeout == nil { cancellationAge = now.duration(since: call.start) }
+        if call.deadline == nil { cancellationAge = now.duration(since: call.start) }
         let recent = giveUps.flatMap { now.duration(since: $0.since) < Self.period ? $0 : nil }
         let count = (recent?.count ?? 0) + 1
         giveUps = (recent?.since ?? now, count)
         guard count >= RecipeLimits.giveUps.value else { return }
-        if overloadEnd(now: now) == nil { (limit, fastest) = (max(1, activeCount / 2), nil) }
+        if overloadEnd(now: now) == nil { limit = max(1, Double(activeCount) / 2) }
         overloadEnd = now.advanced(by: Self.period)
     }
 

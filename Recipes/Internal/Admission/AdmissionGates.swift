@@ -7,19 +7,26 @@ import Synchronization
 final class AdmissionGates: SessionLocal {
     typealias Control = AdmissionControl<OneShot<Bool>>
 
-    /// Identifies the calls that compete with each other. A queue's takes must never wait behind its puts, because the
-    /// puts may be waiting for room, and the same holds the other way round.
-    enum Key: Hashable {
-        case lock(NodeName)
-        case put(NodeName)
-        case take(NodeName)
-
-        var path: NodeName {
-            switch self {
-            case .lock(let path), .put(let path), .take(let path): path
-            }
-        }
+    /// What a call waits for. Calls with different needs are not held back behind each other, because one may be able
+    /// to succeed while the other cannot. A queue's puts may even be waiting for its takes.
+    enum Need: Hashable {
+        case exclusiveLock
+        case sharedLock
+        case leases(Int)
+        /// Room for one item in a queue, which the caller has given this limit.
+        case room(limit: Int?)
+        case itemToTake
+        case itemToClaim
     }
+
+    /// Identifies the calls that compete with each other.
+    struct Key: Hashable {
+        let path: NodeName
+        let need: Need
+    }
+
+    /// The interval in which the session warns of the overload of a path at most once.
+    private static let warningInterval = Duration.seconds(60)
 
     private struct Gate {
         var control = Control()
@@ -28,23 +35,28 @@ final class AdmissionGates: SessionLocal {
     }
 
     private let gates = Mutex<[Key: Gate]>([:])
+    /// The paths that the session has warned of in the current interval.
+    private let warnings = Mutex((paths: Set<NodeName>(), until: Instant.start))
 
     /// The number of paths that have calls in progress.
     var count: Int { gates.withLock { $0.count } }
 
     /// Waits until the call is admitted. Returns `false` if the deadline passes or its task is cancelled first.
+    ///
+    /// - Parameter willWait: is called if the call is held back, and is told whether the path is overloaded.
     func enter(
-        _ call: Control.Call, at key: Key, until deadline: Instant?, on runtime: any ClientRuntime, willWait: () -> Void
+        _ call: Control.Call, at key: Key, on runtime: any ClientRuntime, willWait: (Bool) -> Void
     ) async -> Bool {
         guard !Task.isCancelled else { return false }
-        let place = change(key, on: runtime) { control, now -> (number: Int, turn: OneShot<Bool>)? in
+        let place = change(key, on: runtime) {
+            control, now -> (number: Int, turn: OneShot<Bool>, isOverloaded: Bool)? in
             if control.admit(now: now) { return nil }
             let turn = OneShot<Bool>()
-            return (control.enqueue(call, turn), turn)
+            return (control.enqueue(call, turn), turn, control.overloadEnd(now: now) != nil)
         }
         guard let place else { return true }
-        willWait()
-        let alarm = deadline.map { runtime.alarm(at: $0) { place.turn.fire(false) } }
+        willWait(place.isOverloaded)
+        let alarm = call.deadline.map { runtime.alarm(at: $0) { place.turn.fire(false) } }
         defer { alarm?.cancel() }
         // The wait throws only when the task is cancelled.
         if (try? await place.turn.wait()) == true { return true }
@@ -52,6 +64,14 @@ final class AdmissionGates: SessionLocal {
             if !control.withdraw(place.number, now: now) { control.ended() }
         }
         return false
+    }
+
+    /// Returns whether a warning about the overload of `path` is due, which the caller must then give.
+    func takeWarning(about path: NodeName, now: Instant) -> Bool {
+        warnings.withLock { warnings in
+            if now >= warnings.until { warnings = ([], now.advanced(by: Self.warningInterval)) }
+            return warnings.paths.insert(path).inserted
+        }
     }
 
     /// Passes an event to the control for `key`, and then admits as many calls as have room.

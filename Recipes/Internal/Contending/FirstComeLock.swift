@@ -46,7 +46,10 @@ struct FirstComeLock: Sendable {
     func acquire(
         patience: BlockingMode, deadline: Deadline, as recipe: String
     ) async throws(ZooKeeperError) -> Hold? {
-        try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingAt: path) {
+        let lock = Admission.Request(.exclusiveLock, at: path, warningAs: recipe)
+        return try await Hold.acquire(
+            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingFor: lock
+        ) {
             attempt throws(ZooKeeperError) -> Hold? in
             guard let claim = try await compete(attempt) else { return nil }
             let hold = Hold(

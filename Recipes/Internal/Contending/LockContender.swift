@@ -299,9 +299,11 @@ extension Contenders {
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared
         // A candidate is never held back, because a leader can hand over only to a candidate that has a node.
-        let lock = kind == .latch ? nil : path
+        let lock =
+            kind == .latch
+            ? nil : Admission.Request(isShared ? .sharedLock : .exclusiveLock, at: path, warningAs: recipe)
         return try await Hold.acquire(
-            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingAt: lock
+            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingFor: lock
         ) { attempt throws(ZooKeeperError) -> Hold? in
             try await type.init(attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
                 .acquire()

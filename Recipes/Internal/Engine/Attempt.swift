@@ -71,11 +71,12 @@ final class Attempt {
     ///
     /// - Parameters:
     ///   - patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no connection.
-    ///   - lock: the parent of the nodes with which the attempt contends, if its ``AdmissionControl`` applies.
+    ///   - lock: what the attempt contends for, if ``AdmissionControl`` applies. Its path is the parent of the nodes.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
         patience: BlockingMode = .wait, afterLoss: SessionLossPolicy = .ends, recipeTrace: RecipeTrace? = nil,
-        contendingAt lock: String? = nil, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
+        contendingFor lock: Admission.Request? = nil,
+        _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
         var client =
@@ -100,15 +101,15 @@ final class Attempt {
 
     private static func run<R: Sendable>(
         _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: BlockingMode,
-        _ recipeTrace: RecipeTrace?, _ lock: String?,
+        _ recipeTrace: RecipeTrace?, _ lock: Admission.Request?,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
         let deadline = patience == .once || isImmediate ? Deadline(whileConnected: client, path: path) : deadline
         // An attempt is not held back if it must not wait, or if it may have to report a deadlock.
         let admission: Admission? =
-            if let lock, patience == .wait, !isImmediate, !TaskHolds.mayHoldLock(at: lock, of: client) {
-                try await Admission(to: .lock(NodeName(lock)), for: path, of: client, by: deadline) {
+            if let lock, patience == .wait, !isImmediate, !TaskHolds.mayHoldLock(at: lock.key.path.text, of: client) {
+                try await Admission(lock, for: path, of: client, by: deadline) {
                     recipeTrace?.record(.waiting, to: client)
                 }
             } else {

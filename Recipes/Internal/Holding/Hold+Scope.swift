@@ -10,7 +10,7 @@ extension Hold {
     /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
     static func acquire(
         _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
-        _ patience: BlockingMode, contendingAt lock: String? = nil,
+        _ patience: BlockingMode, contendingFor lock: Admission.Request? = nil,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
     ) async throws(ZooKeeperError) -> Hold? {
         let client = sessions.session
@@ -18,14 +18,14 @@ extension Hold {
         guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
             return try await Attempt.run(
                 sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                contendingAt: lock, body)
+                contendingFor: lock, body)
         }
         do throws(ZooKeeperError) {
             let hold = try await client.within(RecipeStep(.wait, of: recipe, at: path)) {
                 () async throws(ZooKeeperError) -> Hold? in
                 try await Attempt.run(
                     sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                    recipeTrace: recipeTrace, contendingAt: lock, body)
+                    recipeTrace: recipeTrace, contendingFor: lock, body)
             }
             if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }
             return hold

@@ -63,7 +63,8 @@ struct AbandonedAttemptTests {
             let client = try await live.connect()
             let admit: @Sendable (Duration?) async throws -> Admission? = {
                 let deadline = Deadline(after: $0, on: client.runtime)
-                return try await Admission(to: .lock(NodeName(live.path)), for: live.path, of: client, by: deadline)
+                return try await Admission(
+                    .init(.exclusiveLock, at: live.path, warningAs: nil), for: live.path, of: client, by: deadline)
             }
             let (started, resumed) = (OneShot<Void>(), OneShot<Void>())
             let slow = Task {
@@ -78,6 +79,56 @@ struct AbandonedAttemptTests {
             resumed.fire(())
             try await slow.value
             try await admit(nil)?.run {}
+        }
+    }
+
+    /// Runs `body` while the client's calls with this need are held back, as in an overload that does not end.
+    private func whileOverloaded(
+        _ need: AdmissionGates.Need, at path: String, of client: ZooKeeperClient, _ body: () async throws -> Void
+    ) async rethrows {
+        let key = AdmissionGates.Key(path: NodeName(path), need: need)
+        client.locals[AdmissionGates.self].change(key, on: client.runtime) { control, now in
+            let (count, later) = (RecipeLimits.giveUps.value, now.advanced(by: .seconds(3_600)))
+            for _ in 0..<count { _ = control.admit(now: now) }
+            for _ in 0..<count { control.abandoned(.init(start: now, deadline: later), now: later) }
+        }
+        try await body()
+    }
+
+    @Test("A client that holds calls back during an overload warns once, and names the path")
+    func warning() async throws {
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let client = try await live.connect(options: recorder.options)
+            await whileOverloaded(.exclusiveLock, at: live.path, of: client) {
+                for _ in 0..<3 {
+                    await #expect(throws: ZooKeeperError.self) {
+                        try await DistributedLock(client, at: live.path).acquire(timeout: .milliseconds(2))
+                    }
+                }
+            }
+            #expect(recorder.recipes.values.filter { $0.level == .warning }.map(\.path) == [live.path])
+        }
+    }
+
+    @Test("A call is not held back behind calls that need something else at the same path")
+    func otherNeeds() async throws {
+        try await Live.run { live in
+            let (client, path) = (try await live.connect(), live.path + "/jobs")
+            try await whileOverloaded(.room(limit: 1), at: path, of: client) {
+                await #expect(throws: ZooKeeperError.self) {
+                    try await DistributedQueue<String>(client, at: path, limit: 1).put("a", timeout: .milliseconds(2))
+                }
+                try await DistributedQueue<String>(client, at: path).put("b")
+                try await DistributedQueue<String>(client, at: path, limit: 5).put("c")
+            }
+            try await whileOverloaded(.itemToClaim, at: path, of: client) {
+                let items = try await DistributedQueue<String>(client, at: path).take(upTo: 3)
+                #expect(items == ["b", "c"])
+            }
+            try await whileOverloaded(.exclusiveLock, at: live.path + "/lock", of: client) {
+                try await ReadWriteLock(client, at: live.path + "/lock").acquireRead().release()
+            }
         }
     }
 }

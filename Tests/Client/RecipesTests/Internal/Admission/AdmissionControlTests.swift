@@ -10,7 +10,7 @@ struct AdmissionControlTests {
     private func at(_ milliseconds: Int64) -> Instant { Instant.start.advanced(byMilliseconds: milliseconds) }
 
     private func call(at start: Int64, timeout: Duration? = .milliseconds(200)) -> Control.Call {
-        Control.Call(start: at(start), timeout: timeout)
+        Control.Call(start: at(start), deadline: timeout.map(at(start).advanced(by:)))
     }
 
     /// Returns a control at which `count` calls from time 0 have given up at 200 ms and have been cleaned up.
@@ -18,7 +18,7 @@ struct AdmissionControlTests {
         var control = Control()
         for _ in 0..<count { _ = control.admit(now: at(0)) }
         for _ in 0..<count { control.abandoned(call(at: 0, timeout: timeout), now: at(200)) }
-        for _ in 0..<count { control.cleanedUp() }
+        for _ in 0..<count { control.cleanedUp(now: at(200)) }
         return control
     }
 
@@ -46,7 +46,7 @@ struct AdmissionControlTests {
         control.abandoned(call(at: 0), now: at(200))
         #expect(offer(["a", "b", "c"], to: &control, at: 200) == [])
         #expect(admitted(by: &control, at: 390) == [])
-        control.cleanedUp()
+        control.cleanedUp(now: at(390))
         #expect(admitted(by: &control, at: 390) == ["a", "b", "c"])
     }
 
@@ -59,42 +59,62 @@ struct AdmissionControlTests {
 
     @Test("All held-back calls are admitted a second after the last give-up")
     func endOfOverload() {
-        var control = control(afterGiveUps: 8)
+        var control = control(afterGiveUps: 8, timeout: nil)
         #expect(offer(["a", "b", "c"], to: &control, at: 200, timeout: nil) == ["a"])
         #expect(control.overloadEnd(now: at(200)) == at(1_200))
         #expect(admitted(by: &control, at: 1_199) == [])
         #expect(admitted(by: &control, at: 1_200) == ["b", "c"])
     }
 
-    @Test("The admission limit grows after an early success, and shrinks after a late one")
+    @Test("The admission limit grows with the backlog after a success however slow, and is halved after a give-up")
     func limit() {
         var control = control(afterGiveUps: 8)
-        #expect(offer(["a", "b", "c", "d"], to: &control, at: 200) == ["a"])
-        control.succeeded(call(at: 200), admittedAt: at(200), now: at(210))
-        #expect(admitted(by: &control, at: 210) == ["b", "c"])
-        control.succeeded(call(at: 200), admittedAt: at(210), now: at(290))
-        #expect(admitted(by: &control, at: 290) == [])
+        #expect(offer(["slow"], to: &control, at: 200) == ["slow"])
+        _ = offer((0..<40).map { "\($0)" }, to: &control, at: 325)
+        control.succeeded(now: at(325))
+        #expect(admitted(by: &control, at: 325).count == 6)
+        control.abandoned(call(at: 325), now: at(525))
+        #expect(control.limit == 3)
     }
 
-    @Test("The admission limit does not change after a success that is neither early nor late")
-    func steadyLimit() {
+    @Test("Calls that have lost their time while they were held back neither take free places nor lower the limit")
+    func ownFailures() {
         var control = control(afterGiveUps: 8)
-        #expect(offer(["a", "b", "c", "d", "e"], to: &control, at: 200) == ["a"])
-        control.succeeded(call(at: 200), admittedAt: at(200), now: at(210))
-        #expect(admitted(by: &control, at: 210) == ["b", "c"])
-        control.succeeded(call(at: 200), admittedAt: at(210), now: at(238))
-        #expect(admitted(by: &control, at: 238) == ["d"])
+        _ = offer(["active"], to: &control, at: 200)
+        let numbers = (0..<40).map { control.enqueue(call(at: 200), "\($0)") }
+        _ = offer(["fresh"], to: &control, at: 325)
+        control.succeeded(now: at(325))
+        #expect(admitted(by: &control, at: 325) == ["fresh"])
+        for number in numbers { _ = control.withdraw(number, now: at(400)) }
+        #expect(offer(["a", "b", "c", "d", "e", "f"], to: &control, at: 400).count == 5)
     }
 
-    @Test("The admission limit recovers on idle servers whose every reply takes a third of the timeout")
-    func slowServers() {
+    @Test(
+        "The limit does not apply to calls with more than twice the time of those that give up", arguments: [400, 401])
+    func patientCalls(timeout: Int) {
         var control = control(afterGiveUps: 8)
-        var active = offer((0..<100).map { "\($0)" }, to: &control, at: 200).count
-        for time in [266, 332, 398] as [Int64] {
-            for _ in 0..<active { control.succeeded(call(at: 200), admittedAt: at(time - 66), now: at(time)) }
-            active = admitted(by: &control, at: time).count
+        _ = offer(["active", "a", "b"], to: &control, at: 200, timeout: .milliseconds(timeout))
+        #expect(admitted(by: &control, at: 200) == (timeout > 400 ? ["a", "b"] : []))
+    }
+
+    @Test("A held-back call is passed over only in favour of a call with a later deadline", arguments: 1...20)
+    func laterDeadline(seed: UInt64) throws {
+        var (random, control) = (SeededRandom(seed: seed), control(afterGiveUps: 8))
+        var waiting: [(name: String, number: Int, deadline: Int64)] = []
+        _ = control.admit(now: at(200))
+        for time in Int64(200)..<1_200 {
+            for late in waiting where late.deadline == time { _ = control.withdraw(late.number, now: at(time)) }
+            waiting.removeAll { $0.deadline == time }
+            let timeout = Int64(20) << Int.random(in: 0...5, using: &random)
+            let number = control.enqueue(call(at: time, timeout: .milliseconds(timeout)), "\(time)")
+            waiting.append(("\(time)", number, time + timeout))
+            guard time % 4 == 0 else { continue }
+            control.ended()
+            let name = control.admitNext(now: at(time))
+            let index = try #require(waiting.firstIndex { $0.name == name })
+            let chosen = waiting.remove(at: index)
+            #expect(waiting[..<index].allSatisfy { $0.deadline < chosen.deadline })
         }
-        #expect(active == 8)
     }
 
     @Test("Under overload a call that has used a quarter of its timeout is passed over, but not one without a timeout")

@@ -16,6 +16,8 @@ struct Simulate {
             print(SimulateOption.help)
         } else if arguments.hasOperator {
             exit(await OperatorCampaign(arguments: arguments).run() ? 0 : 1)
+        } else if arguments.judgesRecovery {
+            exit(await RecoveryCampaign(arguments: arguments).run() ? 0 : 1)
         } else if !arguments.explored.isEmpty {
             exit(ExplorationTable(arguments: arguments).run() ? 0 : 1)
         } else if let seed = arguments.replay {

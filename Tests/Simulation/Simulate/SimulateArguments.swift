@@ -21,6 +21,8 @@ struct SimulateArguments {
     var recipes: [RecipeFamily]?
     /// Whether the clients behave like services.
     var isServices = false
+    /// Whether each seed runs with and without a disturbance.
+    var judgesRecovery = false
     /// Each server shares a process with one client.
     var isEmbedded = false
     /// Whether a simulated operator handles disks and server lists.
@@ -62,6 +64,7 @@ struct SimulateArguments {
         let given = try ArgumentParser(SimulateOption.command).parse(words)
         wantsHelp = given.has(.help)
         isServices = given.has(SimulateOption.services)
+        judgesRecovery = given.has(SimulateOption.recovery)
         hasOperator = given.has(SimulateOption.withOperator)
         clientsMove = given.has(SimulateOption.moves)
         hasForeignParties = given.has(SimulateOption.foreign)
@@ -117,6 +120,10 @@ struct SimulateArguments {
         if hasForeignParties, let other = wantsTable ? "--planted" : options.first(where: { !ofForeign.contains($0) }) {
             throw UsageError("--foreign does not go with \(other)")
         }
+        let ofRecovery = ["--recovery", "--seeds", "--first", "--jobs", "--replay", "--planted", "--help"]
+        if judgesRecovery, let other = options.first(where: { !ofRecovery.contains($0) }) {
+            throw UsageError("--recovery does not go with \(other)")
+        }
         if let planted, !bugs.contains(planted) { throw UsageError("no bug is called \(planted)") }
         let others = options.filter { !["--explore", "--seconds", "--planted", "--help"].contains($0) }
         if !explored.isEmpty, wantsTable || !others.isEmpty {
@@ -158,6 +165,7 @@ struct SimulateArguments {
 
     /// The bugs that can be planted.
     var bugs: [String] {
+        if judgesRecovery { return [RecoveryCampaign.plantedBug] }
         if enumeration != nil { return OperatorBug.allCases.map(\.rawValue) }
         if hasOperator { return OperatorRun.Bug.allCases.map(\.rawValue) }
         guard recipes != nil else { return PlantedBug.allCases.map(\.rawValue) }

@@ -28,6 +28,9 @@ enum SimulateOption {
         "--services", repeats: true,
         help: "clients use recipes as services do: on nested paths, in scopes, with many tasks, at the end of the "
             + "sequence numbers; servers differ in their ticks and limits for sessions")
+    static let recovery = OptionSpecification(
+        "--recovery", repeats: true,
+        help: "runs a service's load with and without one disturbance, after which both must succeed equally often")
     static let embedded = OptionSpecification(
         "--embedded", repeats: true,
         help: "each server shares a process with a client that uses recipes, and up to two volumes are lost")
@@ -84,8 +87,7 @@ enum SimulateOption {
         options: [
             seeds, first, profile, servers, observers, jobs, replay, lines, recipes, services, limits, moves, refusals,
             foreign, embedded, plainLocks, resize, rollouts, damage, withOperator, enumerate, sequence, specification,
-            explore,
-            seconds, planted,
+            explore, recovery, seconds, planted,
         ])
 
     static var help: String {
@@ -98,6 +100,7 @@ enum SimulateOption {
             ("Planted bugs", PlantedBug.allCases.map(\.rawValue)),
             ("  with --recipes", RecipeBug.allCases.filter { !$0.isOfServices }.map(\.rawValue)),
             ("  with --services", RecipeBug.allCases.filter(\.isOfServices).map(\.rawValue)),
+            ("  with --recovery", [RecoveryCampaign.plantedBug]),
             ("  with --operator", OperatorRun.Bug.allCases.map(\.rawValue)),
             ("  with --enumerate", OperatorBug.allCases.map(\.rawValue)),
         ]

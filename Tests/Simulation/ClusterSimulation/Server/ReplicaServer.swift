@@ -37,6 +37,11 @@ package struct ReplicaServer: SimulatedServer {
         /// Changes the options that the seed has drawn.
         var adjust: (@Sendable (inout ClusterOptions) -> Void)?
 
+        /// Raises the servers' limit for session timeouts.
+        package mutating func allowSessions(upToMilliseconds limit: Int64) {
+            adjust = { $0.timing.maximumSessionMilliseconds = limit }
+        }
+
         package init(planted: PlantedBug? = nil, triesLimits: Bool = false, variesTimeouts: Bool = false) {
             self.planted = planted
             self.triesLimits = triesLimits

@@ -144,6 +144,7 @@ struct Member: Sendable {
     /// Stores the current epoch, now that this server has the history of that epoch's leader.
     /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
     mutating func adoptEpoch(_ epoch: Int64, trail: EpochHistory?) {
+        history.learnOrigin(from: trail)
         recordSoleVoter(in: epoch)
         storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(history.changedRecord)))
         // The server is two syncs away from serving. A client that is turned away now could back off for longer.
@@ -284,18 +285,19 @@ struct Member: Sendable {
         return "stopped serving: digest mismatch in the tree"
     }
 
-    /// Whether `other`, a server with a different cluster id, is a voter while this server has no quorum.
+    /// Whether `other`, a server with a different history, is a voter while this server has no quorum.
     func isHindered(by other: ServerID) -> Bool { !server.role.hasQuorum && membership.otherVoters.contains(other) }
 
     /// - Returns: whether the other history has replaced this server's, so that it must stop serving.
     @discardableResult
-    mutating func met(_ id: ClusterID, of other: ServerID) -> Bool {
+    mutating func met(_ id: ClusterID?, of other: ServerID) -> Bool {
         let greeting = elector.greeting(of: other)
         let rival = HistoryMismatchAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
         if let event = history.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
             actions.append(.log(event))
         }
-        guard let own = history.claim.settledID, let greeting, greeting.ancestors.contains(own), !history.isSuperseded
+        guard id != nil, let own = history.claim.settledID, let greeting, greeting.ancestors.contains(own),
+            !history.isSuperseded
         else { return false }
         updateHistory { $0.supersede(by: rival, epoch: greeting.knownEpoch) }
         setSoundness(soundness)
@@ -315,7 +317,8 @@ struct Member: Sendable {
                 RecoveryAdvice.Peer(server: server, greeting: $0.greeting, hasLeader: $0.hasLeader)
             }
         }
-        return RecoveryAdvice(own: summary, peers: peers, stored: history.stored)
+        let apache = membership.otherVoters.first(where: elector.hasUndescribedData)
+        return RecoveryAdvice(own: summary, peers: peers, stored: history.stored, apacheWithData: apache)
     }
 
     /// Whether this server has no transaction, and is not known to have lost any in the history whose id it has.

@@ -233,6 +233,10 @@ package struct DataOpener<D: Disk> {
         let seed = opened.found.history.seed
         opened.found.history = try files.history()
         (opened.found.history.seed, opened.found.history.isTemporary) = (seed, plan.isTemporary)
+        if plan.member != nil {
+            let reached = max(opened.found.epochs.current, Int64(max(opened.found.recovered.lastZxid, .zero).epoch))
+            opened.found.history.record?.deriveOrigin(reached: reached)
+        }
         opened.found.history.hadWrongDigest = !opened.loader.digestMismatches.isEmpty
         warnings += opened.loader.problems.map(\.description)
         warnings += opened.loader.digestMismatches.map {

@@ -22,7 +22,8 @@ MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partit
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "deployments.checks",
            "metric_causes", "alerts", "recipe_views", "databases", "engines",
-           "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "production.page")
+           "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "recovery.apache_data",
+           "production.page")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
 ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million",
@@ -35,11 +36,12 @@ ALONE += ("deploy-", "restarts-500", "members-")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
 BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
-        "migration-restart", "recovery-apache-joins", "recovery-apache-members", "recovery-apache-standalone")
+        "migration-restart", "recovery-apache-joins", "recovery-apache-members", "recovery-apache-standalone",
+        "apache-data-trial", "apache-data-emptied")
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
 SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
-        "sasl-flapping", "words-once", "recovery-", "production", "deploy-", "restarts-500", "members-")
+        "sasl-flapping", "words-once", "recovery-", "apache-data-", "production", "deploy-", "restarts-500", "members-")
 
 
 class Check(typing.NamedTuple):

@@ -8,9 +8,10 @@ import ConclaveCore
 /// | int count, -1 for unknown | long server …
 /// | long last zxid | long its time, 0 if unknown | int count | long ancestor …
 /// | int highest epoch | boolean hasFork | fork
+/// | origin
 /// ```
 ///
-/// The last two lines are optional, and releases that do not know them ignore them.
+/// The last three lines are optional, and releases that do not know them ignore them.
 package struct HistorySummary: Equatable, Sendable {
     /// The last epoch and zxid of a history. Values are ordered as in an election, so the more up-to-date history is
     /// greater.
@@ -85,6 +86,7 @@ package struct HistorySummary: Equatable, Sendable {
     package var highestEpoch: Int64 = 0
     /// Where this history began, if `conclave data recover` has begun it.
     package var fork: HistoryFork?
+    package var origin: HistoryOrigin?
 
     package init(id: ClusterID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
         self.id = id
@@ -110,6 +112,8 @@ package struct HistorySummary: Equatable, Sendable {
             reader = rest
             (highestEpoch, fork) = (Int64(max(0, try rest.readInt32())), try HistoryFork.read(&rest))
             reader = rest
+            origin = try HistoryOrigin.read(&rest)
+            reader = rest
         } catch {
             return
         }
@@ -124,9 +128,10 @@ package struct HistorySummary: Equatable, Sendable {
         guard let lastWrite else { return }
         lastWrite.encode(into: &writer)
         Self.write(ancestors: ancestors, into: &writer)
-        guard highestEpoch > 0 || fork != nil else { return }
+        guard highestEpoch > 0 || fork != nil || origin != nil else { return }
         writer.writeInt32(Int32(clamping: highestEpoch))
         HistoryFork.write(fork, into: &writer)
+        origin?.encode(into: &writer)
     }
 
     package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [ClusterID] {

@@ -27,7 +27,13 @@ package struct EpochHistory: Equatable, Sendable {
     package init() {}
 
     /// Whether the record reaches back to the history's first epoch, and that epoch began without any data.
-    package var beginsEmpty: Bool { entries.first?.before == .zero }
+    package var beginsEmpty: Bool { start == .zero }
+
+    /// The last transaction before the oldest recorded epoch, or `nil` if no epoch is recorded.
+    package var start: Zxid? { entries.first?.before }
+
+    /// The origin of a history that ``beginsEmpty``.
+    package var origin: HistoryOrigin? { beginsEmpty ? HistoryOrigin(epoch: entries[0].epoch) : nil }
 
     package mutating func begin(_ epoch: Int64, tag: Int64, behind last: Zxid) {
         let entry = Entry(epoch: epoch, tag: tag, before: lastTransaction(through: max(last, .zero)))

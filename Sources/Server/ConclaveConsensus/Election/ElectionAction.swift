@@ -24,8 +24,8 @@ package enum ElectionAction: Equatable, Sendable {
     case foundHistory
     /// This server runs on files copied from another server. It now knows every other voter's last zxid, and may vote.
     case heardAllVoters
-    /// Another server has a different cluster id. Its votes are ignored.
-    case otherHistory(ClusterID, of: ServerID)
+    /// Another server has a different history, with this cluster id or with none. Its votes are ignored.
+    case otherHistory(ClusterID?, of: ServerID)
     /// A voter has a history that `conclave data recover` has begun, and this server does not have it.
     case recoveredHistory(of: ServerID)
     case log(ServerEvent)

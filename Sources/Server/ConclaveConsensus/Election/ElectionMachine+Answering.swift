@@ -4,6 +4,8 @@ import ConclaveWire
 /// Answers servers that ask who leads, and adopts newer configurations from their votes.
 extension ElectionMachine {
     mutating func send(_ vote: Vote, round: Int64, state: PeerState, to server: ServerID) {
+        // A server without a cluster id would support any candidate with a higher epoch, so it is told of none.
+        let vote = greetings.excludes(server) || yieldsToOlderData ? .none : vote
         var notification = ElectionNotification(
             state: state, leader: vote.leader, zxid: vote.zxid, round: round, peerEpoch: vote.peerEpoch,
             configuration: configurationText)

@@ -95,12 +95,20 @@ extension ElectionMachine {
 
     /// Whether this server's history has been recovered although another voter has newer writes, or has had a leader
     /// since, on which holders may rely. The recovered history gets no leader until that voter has left the earlier one,
-    /// even while the voter is stopped for the operator's decision.
+    /// even while the voter is stopped for the operator's decision. The same holds for ``yieldsToOlderData``.
     var awaitsOtherCopy: Bool {
+        if yieldsToOlderData { return true }
         guard let fork = greetings.awaitedFork else { return false }
         return peers.contains {
             greetings.last(of: $0.id)?.hasWrites(after: fork) == true || greetings.hasServed($0.id, in: fork.parent)
         }
+    }
+
+    /// Whether only this server has its history, while a voter without a cluster id has older data. This server is then
+    /// no candidate, because an empty Apache member would follow it and later outvote that voter.
+    var yieldsToOlderData: Bool {
+        state == .looking && greetings.own?.hadOneVoter == true
+            && configuration.voters.contains(where: greetings.excludes)
     }
 
     /// Whether another voter is part of every quorum, and so has everything that was acknowledged.

@@ -158,7 +158,7 @@ package struct ElectionMachine: Sendable {
         silent = lostLeader
         firstStart = firstStart ?? now
         let own = Vote(leader: options.myID, zxid: zxid, peerEpoch: currentEpoch)
-        peerHistories.ownVote = own
+        (peerHistories.ownVote, greetings.currentEpoch) = (own, currentEpoch)
         hasWithdrawn = false
         begin(standsAside ? Self.standingAside(own) : own, now: now)
         considerVoting(now: now)
@@ -179,8 +179,8 @@ package struct ElectionMachine: Sendable {
         {
             actions.append(.recoveredHistory(of: server))
         }
-        if let id = greetings.rival(in: notification.greeting) {
-            return ignoreOtherHistory(server, of: id, notification, isNews: isListed(server) && !wasOfAnother, now: now)
+        if greetings.excludes(server) || greetings.isRival(notification.greeting) {
+            return ignoreOtherHistory(server, notification, isNews: isListed(server) && !wasOfAnother, now: now)
         }
         if isForeign { return answerOlderList(notification, from: server, now: now) }
         let isOutdated = learnsConfiguration(from: notification, sentBy: server, now: now)
@@ -255,7 +255,7 @@ package struct ElectionMachine: Sendable {
     /// receive the same vote.
     package mutating func updateVote(peerEpoch: Int64, now: Instant) {
         guard case .settled(var ballot) = phase else { return }
-        ballot.vote.peerEpoch = peerEpoch
+        (ballot.vote.peerEpoch, greetings.currentEpoch) = (peerEpoch, peerEpoch)
         phase = .settled(ballot)
         peerHistories = PeerHistories()
         tellAskers(now: now)
@@ -327,14 +327,19 @@ package struct ElectionMachine: Sendable {
         if isGone, looking.proposal.leader == server { begin(looking.own, now: now) } else { considerEnd(now: now) }
     }
 
-    /// Ignores the vote of a server with a different cluster id, and replies so that it learns this server's id. While
+    /// Ignores the vote of a server with a different history, and replies so that it learns this server's id. While
     /// this server is looking it replies only once, so that the two do not answer each other forever.
     private mutating func ignoreOtherHistory(
-        _ server: ServerID, of id: ClusterID, _ notification: ElectionNotification, isNews: Bool, now: Instant
+        _ server: ServerID, _ notification: ElectionNotification, isNews: Bool, now: Instant
     ) {
-        actions.append(.otherHistory(id, of: server))
+        actions.append(.otherHistory(notification.greeting?.id, of: server))
         if isListed(server) { peerHistories.noteNotLeading(server) }
-        if isNews || state != .looking { receivedFromNonVoter(notification, server, now: now) }
+        if isNews, greetings.excludes(server) {
+            // The last vote is sent again on every new connection, so it must be replaced even if no answer is due.
+            sendState(to: server)
+        } else if isNews || state != .looking {
+            receivedFromNonVoter(notification, server, now: now)
+        }
         discardBallots(server, now: now)
     }
 

@@ -21,7 +21,7 @@ package struct Elector: Sendable {
         /// See ``ElectionAction/heardAllVoters``.
         case heardAllVoters
         /// See ``ElectionAction/otherHistory(_:of:)``.
-        case otherHistory(ClusterID, of: ServerID)
+        case otherHistory(ClusterID?, of: ServerID)
         /// See ``ElectionAction/recoveredHistory(of:)``.
         case recoveredHistory(of: ServerID)
         case repair(RepairMessage, from: ServerID)
@@ -85,6 +85,11 @@ package struct Elector: Sendable {
     package func connectedGreeting(of server: ServerID) -> (greeting: HistorySummary, hasLeader: Bool)? {
         guard links.link(to: server) != nil, let greeting = greeting(of: server) else { return nil }
         return (greeting, machine.greetings.hasLeader(server))
+    }
+
+    /// Whether a connected server has data that it does not describe, as Apache's servers do not.
+    package func hasUndescribedData(_ server: ServerID) -> Bool {
+        links.link(to: server) != nil && machine.greetings.undescribed.contains(server)
     }
 
     /// Updates what this server's votes and pulses say about it.

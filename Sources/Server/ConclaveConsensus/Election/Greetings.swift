@@ -6,14 +6,25 @@ struct Greetings: Sendable {
     /// This server's greeting; `nil` if cluster ids are not used.
     var own: HistorySummary?
     var lastWrite: HistorySummary.LastWrite?
+    /// The epoch whose history this server's log holds.
+    var currentEpoch: Int64 = 0
     /// The latest greeting from each other server.
     private var heard: [(server: ServerID, greeting: HistorySummary, hasLeader: Bool)] = []
 
     /// The servers that have had a leader in the history which they still have.
     private var served: [(server: ServerID, id: ClusterID)] = []
 
+    /// The servers whose latest votes this server's origin has excluded.
+    private var excluded: [ServerID] = []
+    /// The servers whose latest votes have shown data without a greeting, as Apache's do.
+    private(set) var undescribed: [ServerID] = []
+
     mutating func hear(_ notification: ElectionNotification, from server: ServerID) {
         own?.meet(server)
+        excluded.removeAll { $0 == server }
+        if own?.origin?.excludes(notification) == true { excluded.append(server) }
+        undescribed.removeAll { $0 == server }
+        if notification.greeting == nil, notification.zxid > .zero { undescribed.append(server) }
         heard.removeAll { $0.server == server }
         let hasLeader = notification.state == .leading || notification.state == .following
         served.removeAll { $0.server == server && (hasLeader || $0.id != notification.greeting?.id) }
@@ -25,6 +36,8 @@ struct Greetings: Sendable {
     mutating func forget(unless isListed: (ServerID) -> Bool) {
         heard.removeAll { !isListed($0.server) }
         served.removeAll { !isListed($0.server) }
+        excluded.removeAll { !isListed($0) }
+        undescribed.removeAll { !isListed($0) }
     }
 
     /// Whether `server` has been heard with a leader in the history `id`, and has not left that history since.
@@ -32,11 +45,15 @@ struct Greetings: Sendable {
         served.contains { $0.server == server && $0.id == id }
     }
 
-    /// Returns the cluster id in `greeting` if it differs from this server's id.
-    func rival(in greeting: HistorySummary?) -> ClusterID? {
-        guard let id = own?.id, let theirs = greeting?.id, id != theirs else { return nil }
-        return theirs
+    /// Whether `greeting` has a different cluster id, or an origin that excludes this server's data.
+    func isRival(_ greeting: HistorySummary?) -> Bool {
+        guard let own, let greeting else { return false }
+        guard own.id == nil else { return greeting.id != nil && greeting.id != own.id }
+        return greeting.origin?.excludes(lastWrite?.zxid ?? .zero, currentEpoch: currentEpoch) == true
     }
+
+    /// Whether `server` has no cluster id, and has data from before this server's history began.
+    func excludes(_ server: ServerID) -> Bool { own?.origin != nil && excluded.contains(server) }
 
     func last(of server: ServerID) -> HistorySummary? { heard.first { $0.server == server }?.greeting }
 
@@ -52,7 +69,7 @@ struct Greetings: Sendable {
     var establishedID: ClusterID? { heard.last { $0.hasLeader && $0.greeting.id != nil }?.greeting.id }
 
     func isOfAnotherHistory(_ server: ServerID) -> Bool {
-        heard.contains { $0.server == server && rival(in: $0.greeting) != nil }
+        excludes(server) || heard.contains { $0.server == server && isRival($0.greeting) }
     }
 
     /// Whether `server` reports that it has never been in contact with `other`. The report counts only if `server`

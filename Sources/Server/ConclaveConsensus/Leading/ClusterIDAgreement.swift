@@ -15,6 +15,8 @@ package struct ClusterIDAgreement: Sendable {
     package var claim: HistoryClaim
     /// The id to propose if no voter reports one.
     package var spare: ClusterID
+    /// The origin of the leader's history, which keeps out the learners that have other data and no id.
+    package var origin: HistoryOrigin?
     private let digest: Int64?
     private let tag: Int64
     /// The recent epochs, each with the last zxid that preceded it. This leader's epoch is added once a quorum has

@@ -66,6 +66,8 @@ package enum LinkCloseReason: Equatable, Sendable {
     /// The learner has a newer history, so this server must not lead it.
     case historyIsNewer(epoch: Int64, Zxid)
     case otherHistory(ClusterID)
+    /// The learner has no cluster id, and its data ends before the leader's ``HistoryOrigin``.
+    case unrelatedData(of: ServerID)
     /// The learner has accepted the highest possible epoch.
     case epochIsUsedUp(Int64)
     case silent(milliseconds: Int64)
@@ -93,6 +95,7 @@ extension LinkCloseReason: CustomStringConvertible {
             "the server's configuration, version \(String(UInt64(bitPattern: version), radix: 16)), is newer"
         case .historyIsNewer(let epoch, let zxid): "the server's history, epoch \(epoch) and zxid \(zxid), is newer"
         case .otherHistory(let id): "cluster id mismatch: the server has another history, \(id)"
+        case .unrelatedData: "the server has no cluster id, and its data is from before this history began"
         case .epochIsUsedUp(let epoch): "the server has accepted epoch \(epoch), and no higher epoch is left"
         case .silent(let milliseconds): "heartbeat timeout: nothing was heard from the server for \(milliseconds) ms"
         case .slow(let zxid): "the server has not acknowledged \(zxid) in time"

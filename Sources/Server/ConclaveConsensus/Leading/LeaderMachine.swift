@@ -253,6 +253,7 @@ package struct LeaderMachine: Sendable {
         }
         let accepted = Int64(packet.zxid.rawValue >> 32)
         if phase == .gatheringEpochs, accepted >= Self.lastEpoch { return drop(slot, .epochIsUsedUp(accepted)) }
+        if hasUnrelatedEpoch(info, accepted: accepted) { return drop(slot, .unrelatedData(of: server)) }
         learners[slot].introduced(as: server, info, packet)
         guard phase == .gatheringEpochs else {
             if let voter = voter(slot), cannotFollow(voter, accepted: accepted, slot: slot) {
@@ -340,6 +341,7 @@ package struct LeaderMachine: Sendable {
                 return drop(slot, .historyIsNewer(epoch: current, lastZxid))
             }
         }
+        if hasUnrelatedData(ack, lastZxid: lastZxid) { return drop(slot, .unrelatedData(of: learners[slot].serverID)) }
         guard checkClusterID(ack.history, slot: slot) else { return }
         // A learner without data, or without a new promise, does not count towards the quorum.
         if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
@@ -396,6 +398,24 @@ package struct LeaderMachine: Sendable {
     }
 
     // MARK: The id of the history
+
+    private var beginsHistory: Bool { own <= (0, .zero) }
+    private var origin: HistoryOrigin? { naming != nil && beginsHistory ? HistoryOrigin(epoch: epoch) : naming?.origin }
+
+    /// Whether an Apache learner was last used before this history began. It must not even be offered the epoch: it
+    /// would carry that epoch into its own ensemble, which would then outvote this history. The voters of a new
+    /// ensemble are exempt, because an earlier attempt at their first election may have failed.
+    private func hasUnrelatedEpoch(_ info: LearnerInfo, accepted: Int64) -> Bool {
+        guard info.leaseMilliseconds == nil, accepted > 0, accepted < origin?.epoch ?? 0 else { return false }
+        return !beginsHistory || info.serverID.map(quorum.isVoter) != true
+    }
+
+    /// Whether a learner without a cluster id has data from before this history began. The election keeps most such
+    /// learners away, but a vote shows neither an observer's data nor that of a server which supports a candidate.
+    private func hasUnrelatedData(_ ack: AckEpoch, lastZxid: Zxid) -> Bool {
+        ack.history?.settledID == nil && lastZxid != own.lastZxid
+            && origin?.excludes(lastZxid, currentEpoch: ack.currentEpoch ?? 0) == true
+    }
 
     /// Handles the cluster id in ACKEPOCH. Returns `false` if the learner was dropped because its id differs.
     private mutating func checkClusterID(_ other: HistoryClaim?, slot: Int) -> Bool {

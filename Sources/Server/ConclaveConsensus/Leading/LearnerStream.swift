@@ -107,7 +107,10 @@ struct LearnerStream: Sendable {
     /// - Parameter end: `nil` if the learner has closed the connection.
     mutating func close(_ end: LinkCloseReason?, into actions: inout [LeaderAction]) {
         guard !exchange(&isClosed, with: true), let end else { return }
-        actions += [.close(link, end), .log(ServerEvent(.warning, "disconnecting learner \(serverID): \(end)"))]
+        actions.append(.close(link, end))
+        // Such a learner returns at once, so the caller reports it with a rate limit.
+        if case .unrelatedData = end { return }
+        actions.append(.log(ServerEvent(.warning, "disconnecting learner \(serverID): \(end)")))
     }
 
     // MARK: Catching up

@@ -62,7 +62,7 @@ struct HistoryTracker: Sendable {
             id: claim.settledID, hadOneVoter: record.deployment != .ensemble || awaitsQuorum, met: record.met)
         // A recovered history replaces its parent only once it has a quorum.
         if !awaitsQuorum { greeting.ancestors = record.ancestors }
-        (greeting.highestEpoch, greeting.fork) = (floor.highest, record.fork)
+        (greeting.highestEpoch, greeting.fork, greeting.origin) = (floor.highest, record.fork, record.origin)
         return greeting
     }
 
@@ -90,10 +90,11 @@ struct HistoryTracker: Sendable {
     /// Copies from the election's greeting the list of servers that this server has been in contact with.
     mutating func greeted(with greeting: HistorySummary) { record.met = greeting.met }
 
-    /// Copies from a peer the ids of the histories that this history replaced, so that they are remembered even without
-    /// the server that began it.
+    /// Copies from a peer where this history began and which histories it replaced, so that both are remembered even
+    /// without the server that began it.
     mutating func learnAncestors(from other: HistorySummary?) {
         guard let other, let id = other.id, id == claim.settledID else { return }
+        record.origin = record.origin ?? other.origin
         if record.fork == nil, let fork = other.fork {
             record.fork = HistoryFork(parent: fork.parent, last: fork.last, awaitsQuorum: false)
         }
@@ -101,8 +102,14 @@ struct HistoryTracker: Sendable {
         record.ancestors = other.ancestors.isEmpty ? [other.fork?.parent].compactMap(\.self) : other.ancestors
     }
 
+    /// Takes the origin of a leader's history that began empty.
+    /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support cluster ids.
+    mutating func learnOrigin(from trail: EpochHistory?) { record.origin = record.origin ?? trail?.origin }
+
     /// - Parameter epoch: the epoch in which this server is the only voter; `nil` if there are other voters.
     mutating func votes(aloneIn epoch: Int64?) {
+        // A member that continues alone skips epochs only in its first election.
+        if record.deployment == .alone, let epoch { record.origin = HistoryOrigin(epoch: epoch) }
         (record.deployment, record.epoch) = (epoch == nil ? .ensemble : .onlyVoter, epoch ?? 0)
         record.fork?.awaitsQuorum = false
     }
@@ -120,7 +127,9 @@ struct HistoryTracker: Sendable {
     }
 
     mutating func naming(digest: Int64?) -> ClusterIDAgreement {
-        ClusterIDAgreement(record.claim, trail: record.trail, digest: digest, random: &random)
+        var naming = ClusterIDAgreement(record.claim, trail: record.trail, digest: digest, random: &random)
+        naming.origin = record.origin
+        return naming
     }
 
     // MARK: Other histories
@@ -154,13 +163,21 @@ struct HistoryTracker: Sendable {
     /// The last write of corrupt files, as far as it is known to be committed.
     var lastKnownWrite: HistorySummary.LastWrite { .init(committed, at: nil) }
 
-    /// Records a server with a different cluster id, and returns a rate-limited warning for the operator.
+    /// Records a server with a different history, and returns a rate-limited message for the operator.
     mutating func met(
         _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistorySummary.LastWrite, now: Instant
     )
         -> ServerEvent?
     {
-        guard alarm.met(rival, blocksElection: blocksElection, now: now), let own = claim.settledID else { return nil }
+        let isWarningDue = alarm.met(rival, blocksElection: blocksElection, now: now)
+        // Apache's server neither describes its history nor notices the mismatch, so only this server can give advice.
+        if rival.id == nil, rival.lastWrite == nil {
+            guard alarm.takeAdvice(now: now) else { return nil }
+            let advice = RecoveryAdvice.onOlderData(of: rival.server, own: last, stored)
+            return ServerEvent(.error, "cluster id mismatch: " + advice, blocksElection ? .cannotHeal : .other)
+        }
+        guard isWarningDue else { return nil }
+        let own = claim.settledID?.description ?? "none"
         return ServerEvent(
             .warning,
             "cluster id mismatch: \(rival), and this server has \(own) (\(last)): they do not vote together, and both keep their files"
@@ -223,7 +240,7 @@ struct HistoryTracker: Sendable {
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
         defer { (divergence, isTreeCorrupt) = (nil, false) }
         guard keeping == .everything else { return isTreeCorrupt }
-        (donor, committed, noted, record.trail) = (leader, .zero, .zero, EpochHistory())
+        (donor, committed, noted, record.trail, record.origin) = (leader, .zero, .zero, EpochHistory(), nil)
         if !knowsIDs { (record.claim, record.ancestors, record.fork) = (.unnamed, [], nil) }
         return true
     }

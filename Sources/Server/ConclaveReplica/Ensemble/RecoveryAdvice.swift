@@ -18,8 +18,13 @@ struct RecoveryAdvice {
     let own: HistorySummary
     let peers: [Peer]
     let stored: StoredHistory
+    /// A connected voter that has data and sends no greeting, so that `conclave data recover` cannot be run there.
+    var apacheWithData: ServerID?
 
     private var giveUpHere: String { "stop this server, run this command and start it: \(stored.command(.giveUp))" }
+    private var acceptLossHere: String {
+        "stop this server, run this command and start it: \(stored.command(.acceptLoss))"
+    }
     private var recoverHere: String { "stop this server, run this command and start it: \(stored.command(.recover))" }
 
     /// The advice for a server that has lost data and finds no leader.
@@ -34,6 +39,11 @@ struct RecoveryAdvice {
             return start + "Of the servers that answer, server \(newest.server) has the newest data (\(last)). "
                 + "To go on with it, run 'conclave data recover' on server \(newest.server) and restart it. \(Self.page)"
         }
+        if let apacheWithData {
+            return start
+                + "Server \(apacheWithData) has data, but no cluster id (docs/operations/Recovery.md). To elect "
+                + "the server with the newest data, keep server \(apacheWithData) running, and \(acceptLossHere)"
+        }
         guard own.hasData else {
             return start + "No server that answers has any data, so restore a backup (docs/operations/Recovery.md). To "
                 + "begin with an empty tree instead, as a new ensemble does, stop a majority of the servers, run this "
@@ -41,6 +51,27 @@ struct RecoveryAdvice {
         }
         return start + "No server that answers has newer data than this one (docs/operations/Recovery.md). To go on "
             + "with the intact part of its files, \(recoverHere)"
+    }
+
+    /// The advice for a server whose ``HistoryOrigin`` excludes the data of `server`.
+    static func onOlderData(of server: ServerID, own: HistorySummary.LastWrite, _ stored: StoredHistory) -> String {
+        "server \(server) has no cluster id, and has data from before this server's history began. They do not vote "
+            + "together, and both keep their files. Do not start Apache's server on this server's files. If you need "
+            + "this server's data (\(own)), see docs/operations/Recovery.md. To go on with the data of server "
+            + "\(server), stop all servers that log this error, run this command on each and start them: "
+            + stored.command(.giveUp)
+    }
+
+    /// The advice for a mismatch in which this server or another voter has data, but no cluster id.
+    private var onMissingID: String? {
+        if let older = peers.first(where: { own.origin?.excludes($0.greeting) == true }), let last = own.lastWrite {
+            return Self.onOlderData(of: older.server, own: last, stored)
+        }
+        let newer = peers.filter { $0.greeting.origin?.excludes(own) == true }.map { "server \($0.server)" }
+        guard !newer.isEmpty else { return nil }
+        return "its data (\(own.lastText)) has no cluster id, and is from before the history of "
+            + "\(newer.joined(separator: " and ")) began (docs/operations/Recovery.md). To keep this data, run 'conclave "
+            + "data give-up' on each server that has that history. To join that history instead, \(giveUpHere)"
     }
 
     /// The advice for a server whose history differs from that of other voters.
@@ -54,6 +85,7 @@ struct RecoveryAdvice {
         let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
         guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id
         else {
+            if let onMissingID { return onMissingID }
             if own.fork?.awaitsQuorum == true {
                 return
                     "it was recovered, and waits for members that had newer writes or a leader. Start the servers that are "

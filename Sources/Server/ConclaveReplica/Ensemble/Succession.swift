@@ -24,7 +24,7 @@ struct Succession {
         // Two emptied servers may have begun a history before the recovered one was started.
         guard own.copy.id == fork.parent else { return own.id != nil && own.fork == nil && isUnused() }
         guard !own.hasWrites(after: fork) else { return false }
-        guard fork.awaitsQuorum else { return own.id != nil }
+        guard fork.awaitsQuorum else { return own.id != nil || other.origin?.excludes(own) == true }
         // If the command was run on two members with the same data, the higher cluster id stays.
         if let ownFork = own.fork, ownFork.awaitsQuorum, !other.hasWrites(after: ownFork) {
             return id.rawValue > own.id?.rawValue ?? 0

@@ -43,6 +43,7 @@ struct LearnerHub: Sendable {
             links.removeAll { $0 == link }
             member.storage.cancelLogReads(of: link)
             member.close(link, "\(end)")
+            if case .unrelatedData(let server) = end { member.met(nil, of: server) }
         case .needSnapshot(let link):
             member.snapshots.send(to: link)
             member.server.metrics.snapshotNeeded(by: link, among: links)

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Chooses the epoch with which a history begins, or goes on after a decision that can drop writes. An epoch is the
 /// upper half of every fencing token, so this choice keeps tokens from coming back.
@@ -8,7 +9,7 @@ import ConclaveCore
 /// and so are exact as doubles, while epochs stay below 2^21. The clock reaches that number in 2065.
 package enum FirstEpoch {
     /// How many elections the lost servers may have held without the surviving files knowing of them.
-    package static let margin: Int64 = 1_000
+    package static let margin = HistoryOrigin.leastSkip
     /// The time in which the clock's epoch grows by one.
     package static let stepMilliseconds: Int64 = 600_000
     /// 2026-01-01 00:00:00 UTC, in milliseconds since 1970.

@@ -19,6 +19,7 @@ import ConclaveWire
 ///     boolean  whether a server has begun the history  │ optional, as above
 ///     long     the id of the backup's history, or 0    │
 ///     fork     see ``HistoryFork``                     ┘
+///     origin   see ``HistoryOrigin``; optional, as above
 ///     int      Adler-32 of the bytes before
 /// ```
 package struct HistoryRecord: Equatable, Sendable {
@@ -54,6 +55,8 @@ package struct HistoryRecord: Equatable, Sendable {
     package var restoredFrom: ClusterID?
     /// Where this history began, if `conclave data recover` has begun it.
     package var fork: HistoryFork?
+    /// Where this history began, if it skipped epochs then. Only a member of an ensemble stores it.
+    package var origin: HistoryOrigin?
 
     package init(_ claim: HistoryClaim, _ deployment: Deployment, epoch: Int64 = 0, met: [ServerID]? = []) {
         self.claim = claim
@@ -69,6 +72,17 @@ package struct HistoryRecord: Equatable, Sendable {
         var found = self
         (found.deployment, found.epoch, found.trail) = (.ensemble, 0, EpochHistory())
         return deployment == .alone ? nil : found
+    }
+
+    /// Fills in the origin of a history that has not had a leader yet, or that an earlier release has recorded. An
+    /// origin above `reached`, the highest epoch in the data, describes other files and is dropped.
+    package mutating func deriveOrigin(reached: Int64) {
+        origin = origin ?? trail.origin
+        // Any other history with a trail may come from Apache's servers, whose lagging members must still join.
+        if trail.start == nil || isBegunByServer || restoredFrom != nil || fork != nil {
+            origin = origin ?? HistoryOrigin(epoch: trail.start.map { Int64($0.epoch) } ?? epoch)
+        }
+        if let known = origin, known.epoch > reached { origin = nil }
     }
 
     /// The ancestors of a history that replaces this one.
@@ -94,6 +108,7 @@ package struct HistoryRecord: Equatable, Sendable {
         (record.successorEpoch, record.isBegunByServer) = (Int64(try reader.readInt32()), try reader.readBool())
         record.restoredFrom = ClusterID(rawValue: try reader.readInt64())
         record.fork = try HistoryFork.read(&reader)
+        record.origin = try HistoryOrigin.read(&reader)
         return record
     }
 
@@ -110,7 +125,8 @@ package struct HistoryRecord: Equatable, Sendable {
             writer.writeInt32(Int32(clamping: epoch))
             HistorySummary.write(met, into: &writer)
             trail.encode(into: &writer)
-            let hasThirdPart = successorEpoch > 0 || isBegunByServer || restoredFrom != nil || fork != nil
+            let hasThirdPart =
+                successorEpoch > 0 || isBegunByServer || restoredFrom != nil || fork != nil || origin != nil
             guard successor != nil || !ancestors.isEmpty || hasThirdPart else { return }
             writer.writeInt64(successor?.rawValue ?? 0)
             HistorySummary.write(ancestors: ancestors, into: &writer)
@@ -119,6 +135,7 @@ package struct HistoryRecord: Equatable, Sendable {
             writer.writeBool(isBegunByServer)
             writer.writeInt64(restoredFrom?.rawValue ?? 0)
             HistoryFork.write(fork, into: &writer)
+            origin?.encode(into: &writer)
         }
     }
 }

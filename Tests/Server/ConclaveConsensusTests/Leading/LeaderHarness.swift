@@ -22,7 +22,8 @@ struct LeaderHarness {
     init(
         voters: [Int64] = [1, 2, 3], observers: [Int64] = [], configuration: EnsembleConfiguration? = nil,
         lastSeen: EnsembleConfiguration? = nil, me: Int64 = 1, acceptedEpoch: Int64 = 0, currentEpoch: Int64 = 0,
-        lastZxid: Zxid = .zero, history: CommittedLog? = nil, change: (inout EnsembleOptions) -> Void = { _ in }
+        lastZxid: Zxid = .zero, history: CommittedLog? = nil, naming: ClusterIDAgreement? = nil,
+        change: (inout EnsembleOptions) -> Void = { _ in }
     ) throws {
         var options = EnsembleOptions(myID: server(me))
         // The times in the conversations are written for this tick.
@@ -32,7 +33,7 @@ struct LeaderHarness {
             options: options,
             configuration: try configuration ?? ensemble(voters: voters, observers: observers),
             lastSeen: lastSeen, acceptedEpoch: acceptedEpoch, currentEpoch: currentEpoch, lastZxid: lastZxid,
-            history: history ?? CommittedLog(after: lastZxid, options: options), now: now)
+            history: history ?? CommittedLog(after: lastZxid, options: options), naming: naming, now: now)
         drain()
     }
 

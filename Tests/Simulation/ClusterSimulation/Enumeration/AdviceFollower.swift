@@ -81,9 +81,11 @@ struct AdviceFollower {
     /// The steps that the latest calls for the operator ask for.
     private func advice() -> [OperatorStep] {
         let isEmpty = newestWrite < 0
-        let calls = running.servers.enumerated().filter { !$1.isServing }.flatMap { index, server in
+        let calls = running.servers.enumerated().flatMap { index, server in
             let calls = server.said.filter {
-                $0.kind == .cannotHeal || isEmpty && $0.message.contains(Self.ifAllAreEmpty)
+                // A server that serves calls only on behalf of an Apache member that it keeps out.
+                if server.isServing { return $0.level == .error && $0.message.hasPrefix("cluster id mismatch") }
+                return $0.kind == .cannotHeal || isEmpty && $0.message.contains(Self.ifAllAreEmpty)
             }
             return calls.suffix(2).map { (index, $0.message) }
         }
@@ -101,10 +103,17 @@ struct AdviceFollower {
             ?? holders[0]
         let keepsOwn = members[index].files.id == members[keeper].files.id
         let rivals = members.indices.filter { ![nil, members[keeper].files.id].contains(members[$0].files.id) }
+        if let older = members.indices.first(where: { text.contains("go on with the data of server \($0 + 1)") }) {
+            let hasNewest = holders.contains(index)
+            let sameHistory = members.indices.filter { members[$0].files.id == members[index].files.id }
+            return hasNewest ? [OperatorStep(.wipeVersion2, older)] : sameHistory.map { OperatorStep(.giveUp, $0) }
+        }
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
             return [OperatorStep(.recover, named)]
         }
-        if text.contains("is to rejoin them") { return [OperatorStep(.acceptLoss, index)] }
+        if text.contains("is to rejoin them") || text.contains("To elect the server with the newest data") {
+            return [OperatorStep(.acceptLoss, index)]
+        }
         if text.contains("conclave data recover ") {
             let isConditional = text.contains("If that is this one")
             return isConditional && !holders.contains(index) ? [] : [OperatorStep(.recover, index)]

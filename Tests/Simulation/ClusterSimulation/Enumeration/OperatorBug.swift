@@ -12,6 +12,8 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     case forgetsLogDirectory
     /// A `give-up` that was pending during a restore sets the restored data aside.
     case keepsDecisionAcrossRestore
+    /// A server votes against Apache's members with an epoch that came from the clock, and replaces their data.
+    case outvotesApache
 
     /// The actions to which the search for this bug is restricted. The restriction only saves time.
     var actions: [OperatorStep.Action] {
@@ -22,6 +24,7 @@ package enum OperatorBug: String, CaseIterable, Sendable {
         case .restoresWithoutVoters: [.restoreAll, .listSelf, .listNone]
         case .forgetsLogDirectory: [.moveLogs, .oldConfiguration, .startWithout]
         case .keepsDecisionAcrossRestore: [.giveUp, .restore]
+        case .outvotesApache: [.migrateFirst, .migrateOthers, .tryAlone]
         }
     }
 }

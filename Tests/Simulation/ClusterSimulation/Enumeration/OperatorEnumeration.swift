@@ -104,7 +104,7 @@ package struct OperatorEnumeration: Sendable {
             let steps = visit.steps + [step]
             return Visit(state: state, key: state.broken == nil ? state.key : steps.hashValue, steps: steps)
         }
-        return steps.flatMap { step in
+        return steps.filter { visit.state.allows($0, isFirst: visit.steps.isEmpty) }.flatMap { step in
             var children = [child(visit.state.after(step), step)]
             guard visit.depth + 2 <= depth, planted == nil else { return children }
             var (step, seen) = (step, Set<Int>())

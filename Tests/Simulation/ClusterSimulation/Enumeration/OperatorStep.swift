@@ -23,7 +23,14 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case startWithout = "start-without"
         /// Starts the two other members, and starts this member only after clients have used them.
         case startLate = "start-late"
+        /// Replaces the disk with that of a new server which has run standalone and stored one node.
+        case tryAlone = "try-alone"
+        /// As the first step: Apache's servers have written the history, and this member is the first to run Conclave.
+        case migrateFirst = "migrate-first"
+        /// As the first step: Apache's servers have written the history, and only this member still runs Apache's.
+        case migrateOthers = "migrate-others"
 
+        var isMigration: Bool { self == .migrateFirst || self == .migrateOthers }
         var decision: Decision? { Decision(rawValue: rawValue) }
         var namesMember: Bool { self != .start && self != .restoreAll }
         var isStart: Bool { [.start, .startOnly, .startWithout, .startLate].contains(self) }

@@ -60,6 +60,18 @@ final class RunningEnsemble {
         }
     }
 
+    /// Runs an empty member standalone, and lets a client store a node that is of no value to the operator.
+    func tryAlone(_ index: Int) -> StoppedEnsemble {
+        let list = exchange(&state.members[index].list, with: .standalone)
+        start([index])
+        settle(within: Self.electionMilliseconds)
+        if takeToken(from: servers[index], creating: "/trial") == nil {
+            fail(.adviceHelps, "a new server does not serve")
+        }
+        state.members[index].list = list
+        return stopped()
+    }
+
     /// Kills all servers, and returns the state that they leave behind.
     func stopped() -> StoppedEnsemble {
         for index in servers.indices { stop(index) }
@@ -122,6 +134,7 @@ final class RunningEnsemble {
             case .standalone: .alone
             }
         (server.disk, server.logDirectory, server.said) = (before.disk, before.logDirectory, [])
+        server.isApache = before.isApache
         plantBug(in: server)
         server.disk.capturesCrashes = capturesCrashes
         let refusal = ensemble.start(server)
@@ -150,6 +163,7 @@ final class RunningEnsemble {
         switch state.planted {
         case .reusesEpochs: server.misread = { $0.history.mark.mustSkip = false }
         case .forgetsMembership: server.misread = { $0.history.mark.hasJoined = false }
+        case .outvotesApache: server.misread = { $0.history.record?.origin = nil }
         case .forgetsLogDirectory where server.logDirectory == "/data":
             guard server.disk.contents(of: OperatedServer.folder + "conclave.logs") != nil else { return }
             for name in ["conclave.logs", FileName.member] { server.disk.lose(OperatedServer.folder + name) }
@@ -254,11 +268,13 @@ final class RunningEnsemble {
 
     /// Lets a client take a token from every leader, and checks the first three promises.
     func useAndJudge() {
+        checkApacheMembers()
         let sides = sides
         var acknowledging: [Side] = []
         for side in sides {
             let missing = missingWrites(of: side)
-            guard let token = takeToken(from: servers[side.leader]) else { continue }
+            guard let token = takeToken(from: servers[side.leader], creating: WriteSet.paths[state.ledger.writes.count])
+            else { continue }
             acknowledging.append(side)
             judge(side, missing: missing, token: token)
         }
@@ -272,6 +288,15 @@ final class RunningEnsemble {
         for side in acknowledging where side.members.count > 1 {
             state.ledger.acceptsLoss = false
             for index in side.members { state.members[index].past = .ordinary }
+        }
+    }
+
+    /// Checks that Apache's members still have their writes. No excuse applies, because they keep no copy of data that
+    /// a leader replaces.
+    private func checkApacheMembers() {
+        for (server, member) in zip(servers, state.members) where member.isApache && server.isServing {
+            let lost = member.files.writes.subtracting(server.replica.map { WriteSet(in: $0.tree) } ?? [])
+            if !lost.isEmpty { fail(.writesStay, "Apache's server \(server.id) has lost the writes \(lost.numbers)") }
         }
     }
 
@@ -306,12 +331,12 @@ final class RunningEnsemble {
         state.ledger.add(.init(token: token, history: side.history, excuse: excuse))
     }
 
-    private func takeToken(from server: OperatedServer) -> Zxid? {
+    private func takeToken(from server: OperatedServer, creating path: NodePath) -> Zxid? {
         guard let connection = server.replica?.connectionOpened(peer: "c:1", peerAddress: "c", at: ensemble.moment)
         else { return nil }
         var decoder = FrameDecoder()
         ensemble.onOutput = { if $0 === server, $1 == connection { decoder.append($2.span) } }
-        let bytes = WriteLedger.session(creating: WriteSet.paths[state.ledger.writes.count])
+        let bytes = WriteLedger.session(creating: path)
         server.replica?.received(bytes.span, on: connection, at: ensemble.moment)
         ensemble.serve(server)
         ensemble.advance(20)
@@ -319,7 +344,7 @@ final class RunningEnsemble {
         guard (try? decoder.nextFrame()) != nil, let range = try? decoder.nextFrame() else { return nil }
         var reader = ByteReader(decoder.buffer, in: range)
         guard let header = try? ReplyHeader(from: &reader), header.error == .ok else { return nil }
-        note("S\(server.id) acknowledges write \(state.ledger.writes.count) with token \(header.zxid)")
+        note("S\(server.id) acknowledges the write of \(path) with token \(header.zxid)")
         return header.zxid
     }
 

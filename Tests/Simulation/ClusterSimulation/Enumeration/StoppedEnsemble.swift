@@ -27,8 +27,10 @@ struct StoppedEnsemble: Sendable {
 
     /// An ensemble that has had three leaders. The backup and the old copies are from the first leader's time, and
     /// member 3 has missed the third leader and its writes.
-    static func initial(planted: OperatorBug?) -> StoppedEnsemble {
-        var state = StoppedEnsemble().after(OperatorStep(.start))
+    static func initial(planted: OperatorBug?, isApache: Bool = false) -> StoppedEnsemble {
+        var state = StoppedEnsemble()
+        for index in state.members.indices { state.members[index].isApache = isApache }
+        state = state.after(OperatorStep(.start))
         state.oldCopies = state.members.map(\.disk)
         do throws(StorageError) {
             var folder = BackupFolder("/backup", disk: SimulatedDisk())
@@ -46,6 +48,14 @@ struct StoppedEnsemble: Sendable {
     }
 
     // MARK: Steps
+
+    /// Whether the enumeration tries a step in this state. Beside Apache's members it only starts servers and replaces
+    /// the disks of Conclave's, because Apache's server has no defence against an operator's mistakes.
+    func allows(_ step: OperatorStep, isFirst: Bool) -> Bool {
+        if step.action.isMigration { return isFirst }
+        guard members.contains(where: \.isApache), !step.action.isStart else { return true }
+        return !members[step.member].isApache && [.wipe, .wipeVersion2, .tryAlone].contains(step.action)
+    }
 
     /// Returns the state after a step that no crash interrupts.
     func after(_ step: OperatorStep, trace: OperatorTrace? = nil) -> StoppedEnsemble {
@@ -98,6 +108,14 @@ struct StoppedEnsemble: Sendable {
                 for index in members.indices { _ = try next.restore(index, members[index].disk) }
                 self = next
             case .wipe: members[index].wipe(index)
+            case .tryAlone:
+                members[index].wipe(index)
+                self = RunningEnsemble(self, trace: trace).tryAlone(index)
+            case .migrateFirst, .migrateOthers:
+                self = .initial(planted: planted, isApache: true)
+                for other in members.indices {
+                    members[other].isApache = (other == index) == (step.action == .migrateOthers)
+                }
             case .wipeVersion2:
                 members[index].replace(disk.removing(OperatedServer.folder))
                 if members[index].past == .oldCopy { members[index].past = .ordinary }
@@ -199,7 +217,7 @@ struct StoppedEnsemble: Sendable {
             add(member.list.rawValue, member.past.rawValue, files.kinds, files.decisions.hashValue)
             add(member.logDirectory, files.logDirectory)
             add(files.isInterrupted, files.mark.hasJoined, files.mark.mustSkip, record?.claim.settledID == nil)
-            add(record?.fork?.awaitsQuorum, record?.met?.isEmpty)
+            add(record?.fork?.awaitsQuorum, record?.met?.isEmpty, member.isApache)
             add(record?.deployment.rawValue)
             for id in [files.id, record?.successor, record?.fork?.parent] + (record?.ancestors ?? []) { add(id: id) }
             for epoch in files.epochs { add(ranked.firstIndex(of: epoch)) }

@@ -17,6 +17,7 @@ struct StoppedMember: Sendable {
     private(set) var logDirectory = "/data"
     private(set) var files = FileSummary()
     var list = List.all
+    var isApache = false
     var past = Past.ordinary
     /// The number of the first write that was acknowledged after this member had left its ensemble.
     var aloneSince = 0

@@ -22,6 +22,9 @@ final class OperatedServer {
 
     let id: ServerID
     var manner = Manner.alone
+    /// Whether the server behaves like Apache's: it has no cluster id, never skips epochs, and votes for any candidate
+    /// with a higher epoch.
+    var isApache = false
     var logDirectory = "/data"
     /// A hook that changes the data that a start has read from disk, to plant a bug.
     var misread: (inout MemberData) -> Void = { _ in }
@@ -80,6 +83,7 @@ final class OperatedServer {
     func stop(_ survival: Survival, seed: UInt64) {
         guard let disk = performer?.store.disk else { return }
         (restingDisk, replica, performer) = (disk.afterCrash(survival, seed: seed), nil, nil)
+        if isApache { restingDisk = restingDisk.removing("/data/conclave.").removing(Self.folder + "conclave.") }
         (life, isRunning) = (life + 1, false)
         refresh()
     }
@@ -118,7 +122,7 @@ final class OperatedServer {
         var replica = machine(
             ServerMachine(options: server, tree: loaded, commandWords: [], at: moment), found,
             loader.recent.map { Proposal($0) }, settings, moment.now)
-        if case .aloneAsEarlierRelease = manner {} else { replica.assess(found) }
+        if case .aloneAsEarlierRelease = manner {} else if !isApache { replica.assess(found) }
         performer = StoragePerformer(store, for: replica)
         replica.handle(.start, at: moment)
         (self.replica, isRunning) = (replica, true)
@@ -138,7 +142,11 @@ final class OperatedServer {
         (options.leaderTimeoutMilliseconds, options.leaseMilliseconds) = (settings.leaderTimeoutMilliseconds, 20)
         (options.initLimit, options.syncLimit) = (settings.initLimit, settings.syncLimit)
         options.snapshotSizeFactor = settings.snapshotSizeFactor
-        options.settings = MemberSettings(options, server.options)
+        if isApache {
+            options.disableHeartbeatsAndLeases()
+        } else {
+            options.settings = MemberSettings(options, server.options)
+        }
         return ReplicaMachine(
             options: options, configuration: configuration, role: .participant, standaloneEnabled: false,
             server: server,

@@ -29,11 +29,19 @@ import Testing
             "wipe:2,wipe-version-2:1,start-late:3",
             // A restored member that continued alone did not replace the history of its backup.
             "restore:2,list-self:2,continue-alone:2,continue-alone:1",
+            // A server that had been tried alone replaced the data of Apache's members.
+            "migrate-first:3,try-alone:3", "migrate-first:1,try-alone:1,start-late:1",
         ])
     func keptSequences(_ names: String) throws {
         let steps = try names.split(separator: ",").map { try #require(OperatorStep($0)) }
         let (_, excuses, broken) = OperatorEnumeration.replay(steps)
         #expect(broken == nil && excuses.isEmpty, "simulate --operator --sequence \(names)")
+    }
+
+    @Test("An Apache member keeps the only copy when two emptied members have begun a history before it starts")
+    func onlyCopyAtApache() throws {
+        let names = ["migrate-others:1", "wipe:2", "wipe:3", "start-late:1"]
+        #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
     }
 
     @Test("Fencing tokens still rise when members give up a high-epoch history and elect a server with a lower epoch")

@@ -9,9 +9,9 @@ struct ReleasedMembersTests {
     /// Gives the replicas copies of the stored directories.
     ///
     /// - Parameter movesPorts: whether the stored member lists get the replicas' ports in place of the example's.
-    private func copyDirectories(to replicas: Replicas, movesPorts: Bool) throws {
+    private func copyDirectories(of release: String, to replicas: Replicas, movesPorts: Bool) throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../Vectors/releases/a745ac62/embedded").standardized.path
+            .appending(path: "../../Vectors/releases/\(release)/embedded").standardized.path
         let ports = try replicas.members.map { try #require(Int($0.split(separator: ":")[1])) }
         for index in ports.indices {
             try copyFolder("\(stored)/\(index + 1)", to: replicas.directory(index))
@@ -25,10 +25,12 @@ struct ReleasedMembersTests {
         }
     }
 
-    @Test("Two members resume an ensemble from an earlier release's data, and the third member joins them")
-    func resume() async throws {
+    @Test(
+        "Two members resume an ensemble from an earlier release's data, and the third member joins them",
+        arguments: ["a745ac62", "3fe1dd86"])
+    func resume(release: String) async throws {
         try await Replicas.run { replicas in
-            try copyDirectories(to: replicas, movesPorts: true)
+            try copyDirectories(of: release, to: replicas, movesPorts: true)
             // Members without data would wait for the third one.
             let client = try await replicas.start(0)
             try await replicas.start(1)
@@ -43,7 +45,7 @@ struct ReleasedMembersTests {
     @Test("A member started on an earlier release's data with a different member list keeps its stored list and id")
     func otherMembers() async throws {
         try await Replicas.run { replicas in
-            try copyDirectories(to: replicas, movesPorts: false)
+            try copyDirectories(of: "a745ac62", to: replicas, movesPorts: false)
             let file = replicas.directory(2) + "/conclave.servers"
             // The stored entries differ from the desired ones, and avoid the example's fixed ports.
             let list = zip(1..., replicas.members).map { id, entry in

@@ -10,7 +10,7 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62"]
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86"]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
@@ -153,9 +153,25 @@ struct ReleasedDataTests {
         }
     }
 
+    @Test("A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes")
+    func recovery() async throws {
+        try await withCopy(of: "3fe1dd86/recovering") { folder in
+            let data = folder + "/data"
+            let before = await summary(of: data)
+            #expect(before["at the next start"]?.hasPrefix("recover: the server begins") == true)
+            var configuration = ServerConfiguration.temporary(dataDirectory: data)
+            configuration.separateLogDirectory = folder + "/logs"
+            let server = try await ZooKeeperServer.start(configuration)
+            await expectEverything(at: server.connectString)
+            await server.stop()
+            let after = await summary(of: data)
+            #expect(after["replaces"] == before["cluster id"] && after["log directory"] == folder + "/logs")
+        }
+    }
+
     @Test(
         "A backup made by an earlier release passes verification and can be restored",
-        arguments: ["cdefad8", "a745ac62"])
+        arguments: ["cdefad8", "a745ac62", "3fe1dd86"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

@@ -105,9 +105,10 @@ extension ElectionMachine {
     }
 
     /// Whether only this server has its history, while a voter without a cluster id has older data. This server is then
-    /// no candidate, because an empty Apache member would follow it and later outvote that voter.
+    /// no candidate, because an empty Apache member would follow it and later outvote that voter. A recovered server
+    /// stays a candidate, or the empty members that have joined it would elect the stale voter instead.
     var yieldsToOlderData: Bool {
-        state == .looking && greetings.own?.hadOneVoter == true
+        state == .looking && greetings.own?.hadOneVoter == true && greetings.awaitedFork == nil
             && configuration.voters.contains(where: greetings.excludes)
     }
 

@@ -30,7 +30,9 @@ struct RecoveryAdvice {
     /// The advice for a server that has lost data and finds no leader.
     var afterLoss: String {
         let start = "Start the servers that are down. If their data is gone for good, acknowledged writes may be lost. "
-        guard Set(peers.filter(\.greeting.hasData).compactMap(\.greeting.copy.id)).count < 2 else {
+        let copies = peers.map(\.greeting).filter(\.hasData)
+        let differsFromApache = apacheWithData != nil && copies.contains(where: \.hadOneVoter)
+        guard Set(copies.compactMap(\.copy.id)).count < 2, !differsFromApache else {
             return start
                 + "The servers that answer have different histories, so choose one as their logs say. \(Self.page)"
         }

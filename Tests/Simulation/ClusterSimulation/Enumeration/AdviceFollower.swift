@@ -103,10 +103,11 @@ struct AdviceFollower {
             ?? holders[0]
         let keepsOwn = members[index].files.id == members[keeper].files.id
         let rivals = members.indices.filter { ![nil, members[keeper].files.id].contains(members[$0].files.id) }
-        if let older = members.indices.first(where: { text.contains("go on with the data of server \($0 + 1)") }) {
+        let choice = "To go on with the data of server "
+        if let older = members.indices.first(where: { text.contains("\(choice)\($0 + 1)") }) {
             let hasNewest = holders.contains(index)
-            let sameHistory = members.indices.filter { members[$0].files.id == members[index].files.id }
-            return hasNewest ? [OperatorStep(.wipeVersion2, older)] : sameHistory.map { OperatorStep(.giveUp, $0) }
+            let callers = members.indices.filter { running.servers[$0].said.contains { $0.message.contains(choice) } }
+            return hasNewest ? [OperatorStep(.wipeVersion2, older)] : callers.map { OperatorStep(.giveUp, $0) }
         }
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
             return [OperatorStep(.recover, named)]

@@ -38,9 +38,13 @@ import Testing
         #expect(broken == nil && excuses.isEmpty, "simulate --operator --sequence \(names)")
     }
 
-    @Test("An Apache member keeps the only copy when two emptied members have begun a history before it starts")
-    func onlyCopyAtApache() throws {
-        let names = ["migrate-others:1", "wipe:2", "wipe:3", "start-late:1"]
+    @Test(
+        "An Apache member keeps the only copy, and tokens rise, when both other members have begun a history",
+        arguments: [
+            ["migrate-others:1", "wipe:2", "wipe:3", "start-late:1"],
+            ["migrate-others:3", "try-alone:2", "try-alone:1"],
+        ])
+    func onlyCopyAtApache(names: [String]) throws {
         #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
     }
 

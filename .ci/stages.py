@@ -147,6 +147,11 @@ STAGES = [
         "Benchmarks/dead-holder",
         "Benchmarks/dead-holder --expiry",
     ], needs=["release"]),
+    Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
+        "sync; Benchmarks/overload",
+        "Benchmarks/many-readers",
+        "Benchmarks/new-keys",
+    ], needs=["release"]),
     Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [
         "sync; Benchmarks/soak",
         "Benchmarks/soak --sessions",

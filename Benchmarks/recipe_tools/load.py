@@ -78,11 +78,11 @@ def metric(server: Server, name: str) -> int:
 class Load:
     """A running `recipe-load`. Its errors go to standard error, and leaving the `with` block ends the process."""
 
-    def __init__(self, name: str, targets: Sequence[Server], *options: str) -> None:
+    def __init__(self, name: str, targets: Sequence[Server], *options: str, generator: str | None = None) -> None:
         hosts = ",".join(server.hosts for server in targets)
         self.name = name
         self.process: subprocess.Popen[str] = harness.spawn(
-            [program("RECIPE_LOAD", "recipe-load"), name, "--server", hosts, "--json", *options],
+            [generator or program("RECIPE_LOAD", "recipe-load"), name, "--server", hosts, "--json", *options],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __enter__(self) -> Self:
@@ -108,9 +108,9 @@ class Load:
         return found
 
 
-def measure(name: str, targets: Sequence[Server], *options: str) -> Figure:
-    """Runs one workload, and waits until it has deleted its nodes."""
-    with Load(name, targets, *options) as load:
+def measure(name: str, targets: Sequence[Server], *options: str, generator: str | None = None) -> Figure:
+    """Runs one workload, and waits until it has deleted its nodes. `generator` is another `recipe-load` to use."""
+    with Load(name, targets, *options, generator=generator) as load:
         figure = load.figure()
         load.process.wait()
         return figure

@@ -14,7 +14,8 @@ import ConclaveCore
 ///
 /// **Why the limit does not sustain an overload.** It never shrinks because a call was slow, or gave up while it was
 /// held back. A call that has lost much of its time that way is not sent beside others, so it cannot halve the limit
-/// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back.
+/// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back. This
+/// argument fails if calls need more than three quarters of their timeout, because one may be sent with only that much.
 ///
 /// Calls are admitted in order of arrival. During an overload, however, a call that would probably give up too is passed
 /// over in favour of one with a later deadline; see ``nextPromising(now:)``.
@@ -43,7 +44,7 @@ struct AdmissionControl<Waiter> {
     private var entries: ArraySlice<Entry> = []
     private(set) var waitingCount = 0
     private var lastNumber = 0
-    /// The calls with lower numbers than this have earlier deadlines than this, so a search need not visit them again.
+    /// Every call before `number` ends before `deadline`, so a search for that deadline or a later one skips them.
     private var passedOver = (number: 0, deadline: Instant.start)
     private var activeCount = 0
     private var abandonedCount = 0

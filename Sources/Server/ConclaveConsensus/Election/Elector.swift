@@ -87,7 +87,7 @@ package struct Elector: Sendable {
         return (greeting, machine.greetings.hasLeader(server))
     }
 
-    /// Whether a connected server has data that it does not describe, as Apache's servers do not.
+    /// Whether a connected server has data but sends no greeting with its votes, which is true of Apache's servers.
     package func hasUndescribedData(_ server: ServerID) -> Bool {
         links.link(to: server) != nil && machine.greetings.undescribed.contains(server)
     }

@@ -46,6 +46,8 @@ final class MembershipKeeper: Sendable {
         /// The zxid that created the current node.
         var incarnation: Zxid?
         var task: Task<Void, Never>?
+        /// The removal of the node that an interrupted join may have created.
+        var cleanup: Task<Void, Never>?
         /// Keeps the current session open while a body runs as this member.
         var scope: SessionScope?
     }
@@ -147,7 +149,7 @@ final class MembershipKeeper: Sendable {
             }
             throw ZooKeeperError(.nodeExists, path: path, message: "other clients re-created the node repeatedly")
         } catch {
-            if mayExist, !error.isSessionOver { client.cleaner.deleteIfOwned(path) }
+            if mayExist, !error.isSessionOver { cleanUp(on: client, incarnation: nil) }
             throw error
         }
     }
@@ -222,7 +224,12 @@ final class MembershipKeeper: Sendable {
         let next = try await join(attempt, waitingFor: others, .respect)
         state.withLock { ($0.incarnation, $0.owner) = (next, attempt.client.sessionID) }
         // If the member has left during the rejoin, delete the node that was just created.
-        if ending.value != nil { attempt.client.cleaner.deleteIfOwned(path, incarnation: next) }
+        if ending.value != nil { cleanUp(on: attempt.client, incarnation: next) }
+    }
+
+    private func cleanUp(on client: ZooKeeperClient, incarnation: Zxid?) {
+        let cleanup = client.cleaner.deleteIfOwned(path, incarnation: incarnation)
+        state.withLock { $0.cleanup = cleanup }
     }
 
     /// Waits until the node created at zxid `incarnation` no longer exists.
@@ -295,7 +302,14 @@ final class MembershipKeeper: Sendable {
     func leave() async {
         guard finish(.released) else { return }
         let client = client
-        await client.wait(for: client.cleaner.deleteIfOwned(path, incarnation: incarnation))
+        let removal = client.cleaner.deleteIfOwned(path, incarnation: incarnation)
+        let all = Task.detached(executorPreference: client.runtime.executor) { [self] in
+            await removal.value
+            // A rejoin in progress may have created a newer node, whose removal it starts before it ends.
+            await state.withLock { $0.task }?.value
+            await state.withLock { $0.cleanup }?.value
+        }
+        await client.wait(for: all)
     }
 
     func abandon() {

@@ -192,7 +192,7 @@ struct CacheDriver: ~Copyable {
             case .changed(let node): changes.append(.changed(node))
             case .removed(let node): changes.append(.removed(node))
             case .becameCurrent: changes.append(.status(.current))
-            case .becameStale: changes.append(.status(.stale(since: .now)))
+            case .becameStale: changes.append(.status(.stale(since: client.runtime.continuousNow)))
             case .overflowed: hasOverflowed = true
             }
         }

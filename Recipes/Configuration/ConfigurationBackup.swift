@@ -83,10 +83,11 @@ final class ConfigurationBackup: Sendable {
     func setAside(warns: Bool) { start(.setAside(warns: warns)) }
 
     private func start(_ job: Job) {
+        let executor = sessions.runtime.executor
         state.withLock { state in
             state.waiting = job
             guard state.writer == nil else { return }
-            state.writer = Task.detached { [self] in
+            state.writer = Task.detached(executorPreference: executor) { [self] in
                 while let next = next() { perform(next) }
             }
         }

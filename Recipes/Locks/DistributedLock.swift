@@ -138,7 +138,7 @@ public struct DistributedLock: Sendable {
 
     /// Waits for the lock until `deadline`.
     public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(timeout: deadline - .now)
+        try await acquire(timeout: deadline - sessions.runtime.continuousNow)
     }
 
     /// Takes the lock if it is free. Otherwise returns `nil` and leaves no node behind.

@@ -97,7 +97,7 @@ public struct MultiLock: Sendable {
 
     /// Waits for all the locks until `deadline`.
     public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(timeout: deadline - .now)
+        try await acquire(timeout: deadline - sessions.runtime.continuousNow)
     }
 
     /// Waits for all the locks, and reports the position in the queue that has the most contenders ahead; see

@@ -113,7 +113,7 @@ public struct ReadWriteLock: Sendable {
 
     /// Waits for the read lock until `deadline`.
     public func acquireRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireRead(timeout: deadline - .now)
+        try await acquireRead(timeout: deadline - contenders.sessions.runtime.continuousNow)
     }
 
     /// Waits for the write lock, which is granted when no contender is ahead in the queue.
@@ -133,7 +133,7 @@ public struct ReadWriteLock: Sendable {
 
     /// Waits for the write lock until `deadline`.
     public func acquireWrite(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireWrite(timeout: deadline - .now)
+        try await acquireWrite(timeout: deadline - contenders.sessions.runtime.continuousNow)
     }
 
     /// Takes the lock for reading if no writer holds or waits; else returns `nil` and leaves nothing behind.
@@ -171,7 +171,7 @@ public struct ReadWriteLock: Sendable {
     /// Waits for an upgradable read lock until `deadline`.
     public func acquireUpgradableRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant
     {
-        try await acquireUpgradableRead(timeout: deadline - .now)
+        try await acquireUpgradableRead(timeout: deadline - contenders.sessions.runtime.continuousNow)
     }
 
     /// Waits until all earlier readers have released, and turns an upgradable grant into a write lock with the same

@@ -13,12 +13,15 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
     }
 
     private let sessions: any SessionSource
+    /// The clock and the source of randomness for pickers.
+    let runtime: any ClientRuntime
     private let cache: ChildrenCache
     /// Instances by the path of their node, so that each revision is decoded once.
     private let decoded = Mutex<[NodeName: Decoded]>([:])
 
     init(_ client: any SessionSource, at path: String, limits: CacheLimits) {
         sessions = client
+        runtime = client.runtime
         cache = ChildrenCache(client, at: path, limits: limits)
     }
 

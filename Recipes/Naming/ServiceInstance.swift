@@ -1,3 +1,5 @@
+import ConclaveClient
+
 /// The description that one instance of a service registers.
 ///
 /// It is stored in the JSON format of Curator's `ServiceDiscovery`, so that Swift and Java services can find each
@@ -33,7 +35,7 @@ public struct ServiceInstance<Metadata: Codable & Sendable>: Sendable {
         service: String, id: String? = nil, address: String, port: Int? = nil, tlsPort: Int? = nil,
         metadata: Metadata? = nil, registeredMilliseconds: Int64 = 0, isEnabled: Bool = true
     ) {
-        var generator = SystemRandomNumberGenerator()
+        var generator = AmbientRuntime.random
         self.service = service
         self.id = id ?? AttemptID(using: &generator).text
         self.address = address

@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 import Synchronization
 
@@ -54,15 +55,15 @@ public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
     /// Skips an instance for a while, if there are others.
     public func avoid(_ id: String, for duration: Duration) {
         guard duration > .zero else { return }
-        let end = ContinuousClock.now.advanced(by: duration)
+        let end = directory.runtime.continuousNow.advanced(by: duration)
         order.withLock { $0.avoid(NodeName(id), until: end) }
     }
 
     private func pick(counting: Bool) -> ServiceInstance<Metadata>? {
         let instances = directory.instances.filter(\.isEnabled).sorted { NodeName($0.id) < NodeName($1.id) }
-        let now = ContinuousClock.now
+        let now = directory.runtime.continuousNow
         return order.withLock { order in
-            var generator = SystemRandomNumberGenerator()
+            var generator = RuntimeRandom(directory.runtime)
             guard let place = order.pick(from: instances.map { NodeName($0.id) }, now: now, using: &generator) else {
                 return nil
             }

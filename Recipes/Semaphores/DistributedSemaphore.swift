@@ -119,7 +119,7 @@ public struct DistributedSemaphore: Sendable {
     public func acquire(permits: Int = 1, until deadline: ContinuousClock.Instant) async throws(ZooKeeperError)
         -> LockGrant
     {
-        try await acquire(permits: permits, timeout: deadline - .now)
+        try await acquire(permits: permits, timeout: deadline - sessions.runtime.continuousNow)
     }
 
     /// Waits for leases, and reports the position in the queue; see ``DistributedLock/acquire(timeout:onPosition:)``.

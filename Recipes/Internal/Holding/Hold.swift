@@ -119,7 +119,7 @@ package final class Hold: Sendable {
     package var validUntil: ContinuousClock.Instant {
         // Read the window first, so that the result cannot include an extension from after the end of the hold.
         let end = client.validUntil
-        return isValid ? end : .now.advanced(by: .seconds(-1 << 30))
+        return isValid ? end : client.runtime.continuousNow.advanced(by: .seconds(-1 << 30))
     }
 
     /// Whether ``validUntil`` is in the future. During a hand-over or a downgrade it is not, because the successor or

@@ -49,8 +49,7 @@ public final class EnsembleClient: SessionSource {
     public convenience init(
         connectingTo servers: String, options: ZooKeeperClient.Options = .init()
     ) throws(ZooKeeperError) {
-        let loop = try ClientLoop.shared()
-        try self.init(connectingTo: servers, options: options) { SystemRuntime(loop: loop) }
+        try self.init(connectingTo: servers, options: options, on: AmbientRuntime.current().make)
     }
 
     /// Creates a client with a custom runtime, such as a simulator's. The closure is called once for each session.

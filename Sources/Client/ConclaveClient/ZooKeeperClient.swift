@@ -87,7 +87,7 @@ public final class ZooKeeperClient: Sendable {
     public static func connect(
         to servers: String, options: Options = Options()
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
-        try await connect(to: servers, options: options, on: try SystemRuntime())
+        try await connect(to: servers, options: options, on: try AmbientRuntime.current().make())
     }
 
     /// Connects with a custom runtime, such as a simulator's.

@@ -15,6 +15,8 @@ package protocol ClientRuntime: AnyObject, Sendable {
     /// The current time for pings, session expiry and event loop timers. It equals ``now``, except that it leaves out
     /// time which a test has skipped while the session would have been kept alive.
     var sessionNow: Instant { get }
+    /// The current time on the clock whose instants the public API takes and returns. The default is the real one.
+    var continuousNow: ContinuousClock.Instant { get }
     /// The wall-clock time, which can jump when the system clock is set.
     var wallTime: WallTime { get }
     func random() -> UInt64
@@ -74,6 +76,8 @@ extension ClientRuntime {
     package func runtimeForClosing() -> (any ClientRuntime)? { nil }
 
     package var sessionNow: Instant { now }
+
+    package var continuousNow: ContinuousClock.Instant { .now }
 
     package func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm {
         let task = Task.detached(executorPreference: executor) {

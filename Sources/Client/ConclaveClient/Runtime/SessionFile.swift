@@ -59,7 +59,13 @@ package final class SessionFile: Sendable {
     /// Starts closing the ``predecessor`` session in the background, unless this client is resuming that session.
     func endPredecessor(through access: SessionAccess, resumed: SessionTicket?) {
         guard let predecessor, predecessor.session != resumed?.session else { return }
-        state.withLock { $0.ending = Task.detached { await access.end(predecessor) } }
+        // Without an event loop the client itself cannot start either, and it reports the reason.
+        guard let runtime = try? AmbientRuntime.current().make() else { return }
+        state.withLock {
+            $0.ending = Task.detached(executorPreference: runtime.executor) {
+                await access.end(predecessor, on: runtime)
+            }
+        }
     }
 
     /// Writes the ticket, unless it is there already or there is no session yet.

@@ -24,6 +24,8 @@ package struct SessionAccess: Sendable {
         var options = options
         options.resume = ticket
         // Errors can be ignored, because the session has then either ended already or will time out.
-        try? await ZooKeeperClient.connect(to: servers, options: options, on: runtime ?? SystemRuntime()).close()
+        try? await ZooKeeperClient.connect(
+            to: servers, options: options, on: runtime ?? AmbientRuntime.current().make()
+        ).close()
     }
 }

@@ -36,7 +36,7 @@ package enum SessionLoop: Sendable {
         _ body: (ZooKeeperClient) async throws -> R?, backoff: (Failure) throws -> Duration
     ) async throws -> R {
         let runtime: any ClientRuntime =
-            if case .given(let source) = self { source.runtime } else { try SystemRuntime() }
+            if case .given(let source) = self { source.runtime } else { try AmbientRuntime.current().make() }
         var (hasConnected, hasFailed) = (false, false)
         while true {
             let start = runtime.now

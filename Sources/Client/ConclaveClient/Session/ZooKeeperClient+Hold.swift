@@ -11,7 +11,7 @@ extension ZooKeeperClient {
     public var validUntil: ContinuousClock.Instant {
         // Read this clock first, so that a pause between the two clock readings makes the result earlier, which is
         // safe.
-        let here = ContinuousClock.now
+        let here = runtime.continuousNow
         return here.advanced(by: max(.seconds(-1 << 30), driver.validUntil.duration(since: driver.runtime.sessionNow)))
     }
 

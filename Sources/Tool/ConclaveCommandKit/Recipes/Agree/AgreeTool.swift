@@ -122,7 +122,7 @@ package enum AgreeTool: ToolCommand {
                 _ = try await waiting.during(
                     { try await agreement.waitUntilCarriedOut(id, timeout: waitLimit) }, saying: state)
             } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-                let text = await BoundedWait.value(within: .seconds(1)) { try? await state() } ?? nil
+                let text = await BoundedWait.value(within: context.explanationTimeout) { try? await state() } ?? nil
                 throw ToolFailure(text ?? "\(id): committed; no server answers", status: ExitCode.notAcquired)
             }
         }

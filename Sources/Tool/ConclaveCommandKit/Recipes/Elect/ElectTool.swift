@@ -79,7 +79,7 @@ package enum ElectTool: ToolCommand {
                 try await election.candidates()
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-            throw await LockTool.notAcquired(path, "leadership", Contenders(client, at: path))
+            throw await LockTool.notAcquired(path, "leadership", Contenders(client, at: path), context)
         }
     }
 }

@@ -236,13 +236,16 @@ package enum LockTool: ToolCommand {
             let lock = DistributedLock(client, at: path, identity: identity, lockDelay: delay)
             return try await line.during({ try await lock.acquire(timeout: limit) }) { try await contenders.list() }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-            throw await notAcquired(path, "lock", contenders)
+            throw await notAcquired(path, "lock", contenders, context)
         }
     }
 
     /// Returns the failure for an acquisition that timed out, naming the current holder if possible.
-    static func notAcquired(_ path: String, _ what: String, _ contenders: Contenders) async -> ToolFailure {
-        let queue = await BoundedWait.value(within: .seconds(1)) { try? await contenders.list(limit: 1) } ?? nil
+    static func notAcquired(_ path: String, _ what: String, _ contenders: Contenders, _ context: ToolContext) async
+        -> ToolFailure
+    {
+        let queue =
+            await BoundedWait.value(within: context.explanationTimeout) { try? await contenders.list(limit: 1) } ?? nil
         let name = queue?.first.map {
             $0.identity.isEmpty || $0.isAskedToGiveUp ? "session \($0.session)" : $0.identity
         }

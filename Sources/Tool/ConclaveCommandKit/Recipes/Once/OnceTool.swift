@@ -73,7 +73,7 @@ package enum OnceTool: ToolCommand {
         do {
             return try await line.during({ try await once.turn(timeout: limit) }) { try await once.runners.list() }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
-            throw await LockTool.notAcquired(line.path, "turn", once.runners)
+            throw await LockTool.notAcquired(line.path, "turn", once.runners, context)
         }
     }
 

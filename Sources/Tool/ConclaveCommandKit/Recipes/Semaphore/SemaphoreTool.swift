@@ -86,7 +86,7 @@ package enum SemaphoreTool: ToolCommand {
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             let leases =
-                await BoundedWait.value(within: .seconds(1)) { () -> String? in
+                await BoundedWait.value(within: context.explanationTimeout) { () -> String? in
                     guard let leases = try? await semaphore.contenders().count(where: \.isHolder),
                         let most = try? await semaphore.currentLimit()
                     else { return nil }

@@ -109,7 +109,9 @@ package enum ConnectionOptions {
         _ body: (ZooKeeperClient) async throws -> R
     ) async throws -> R {
         var options = try options(arguments, context)
-        if let limit, limit > .zero { options.connectTimeout = min(options.connectTimeout, limit) }
+        if let limit, limit > .zero {
+            options.connectTimeout = max(min(options.connectTimeout, limit), context.leastServerTimeout)
+        }
         return try await withZooKeeperClient(connectedTo: servers(arguments, context), options: options, body)
     }
 

@@ -26,6 +26,9 @@ package struct ToolContext: Sendable {
     /// The path of the `conclave` executable, used to start helper processes. It is `nil` if there is none, as in
     /// tests.
     package let executable: String?
+    /// A lower limit for ``explanationTimeout`` and for a connect timeout that `--timeout` shortens. Only tests raise
+    /// it, so that a slow machine does not change what a command reports.
+    package var leastServerTimeout = Duration.zero
 
     package init(
         console: Console, environment: [String: String] = [:], interrupts: Interrupts = Interrupts(),
@@ -36,6 +39,9 @@ package struct ToolContext: Sendable {
         self.interrupts = interrupts
         self.executable = executable
     }
+
+    /// How long a command that has given up may spend on finding out what it was waiting for.
+    var explanationTimeout: Duration { max(.seconds(1), leastServerTimeout) }
 
     /// Returns a copy with a different environment and, optionally, a different source of signals.
     func with(environment: [String: String], interrupts: Interrupts? = nil) -> ToolContext {

@@ -217,13 +217,22 @@ let package = Package(
             name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/Support/WireFixtures",
             swiftSettings: strict),
         .target(
-            name: "TestLanes", dependencies: ["ConclaveLibC"], path: "Tests/Support/TestLanes", swiftSettings: strict),
+            name: "TestLanes", dependencies: ["ConclaveLibC", "ConclaveSystem"], path: "Tests/Support/TestLanes",
+            swiftSettings: strict),
         .target(
             name: "TestFixtures",
             dependencies: [
                 "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
                 "TestLanes", "CConclavePlatform",
             ], path: "Tests/Support/TestFixtures",
+            swiftSettings: strict),
+        .target(
+            name: "VirtualTime",
+            dependencies: [
+                "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveSession", "ConclaveClient",
+                "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveServer", "ConclaveSimulator",
+                "TestLanes",
+            ], path: "Tests/Support/VirtualTime",
             swiftSettings: strict),
         .target(
             name: "TransportFixtures", dependencies: ["ConclaveTransport", "TestLanes"],
@@ -277,7 +286,7 @@ let package = Package(
             name: "ConclaveClientTests",
             dependencies: [
                 "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
-                "ConclaveServer", "TestLanes", "TestFixtures",
+                "ConclaveServer", "TestLanes", "TestFixtures", "VirtualTime",
             ], path: "Tests/Client/ConclaveClientTests",
             swiftSettings: strict),
         .testTarget(
@@ -302,7 +311,7 @@ let package = Package(
             name: "RecipesTests",
             dependencies: [
                 "RecipeLayouts", "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveClient",
-                "ConclaveServer", "Recipes", "TestLanes", "TestFixtures",
+                "ConclaveServer", "Recipes", "TestLanes", "TestFixtures", "VirtualTime",
             ], path: "Tests/Client/RecipesTests",
             swiftSettings: strict),
         .testTarget(
@@ -352,9 +361,15 @@ let package = Package(
             dependencies: ["ConclaveArguments", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation"],
             path: "Tests/Simulation/Simulate", swiftSettings: strict),
         .testTarget(
+            name: "SweepTests",
+            dependencies: [
+                "simulate", "ConclaveCore", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation", "TestLanes",
+            ], path: "Tests/Simulation/SweepTests",
+            swiftSettings: strict),
+        .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "simulate", "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation",
+                "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation",
                 "RecipeSimulation", "TestLanes",
             ], path: "Tests/Simulation/SimulationTests",
             swiftSettings: strict),
@@ -388,4 +403,15 @@ if let names = Context.environment["CONCLAVE_BUILD_ONLY"], !names.isEmpty {
     }
     package.targets.removeAll { !needed.contains($0.name) }
     package.products.removeAll { !needed.contains($0.name) }
+} else {
+    // These tests need an optimised build, so only `.ci/test SweepTests` and the stage `sweeps` run them.
+    package.targets.removeAll { $0.name == "SweepTests" }
+    // A clean build is faster if it compiles each test target as a whole. `.ci/test` compiles file by file instead, so
+    // that it stays incremental. Without `-num-threads`, the compiler omits the object files that SwiftPM expects.
+    let wholeModule = [
+        "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode", "-no-emit-module-separately-wmo",
+    ]
+    for target in package.targets where target.isTest {
+        target.swiftSettings?.append(.unsafeFlags(wholeModule, .when(configuration: .debug)))
+    }
 }

@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
+                ".ci/steady-tests "
                 "Benchmarks/{build-times,embedded,embedded_cases,many-readers,new-keys,overload,soak} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
@@ -24,7 +25,8 @@ SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
 RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"
-                    "recipe-load")
+                    "recipe-load,SweepTests")
+VIRTUAL_TESTS = "--filter '^(RecipesTests|ConclaveClientTests)'"
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -96,10 +98,14 @@ STAGES = [
         ".ci/fast-malloc .ci/platforms macos conclave RecipesEmbedded RecipesTesting",
     ]),
     Stage("release", "gate", "the optimised build of the tool, the simulator and the benchmarks that stages run", [
-        f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} .ci/fast-malloc swift build -c release -debug-info-format none",
+        (f"CONCLAVE_BUILD_ONLY={RELEASE_PROGRAMS} "
+         ".ci/fast-malloc swift build -c release -debug-info-format none --build-tests"),
     ]),
     Stage("micro", "gate", "instructions and allocations stay within their limits", [
         ".build/release/MicroBenchmarks check",
+    ], needs=["release"]),
+    Stage("sweeps", "gate", "the Swift tests that run many simulations, and check what happened in them", [
+        "CONCLAVE_BUILD_ONLY=SweepTests swift test -c release --skip-build",
     ], needs=["release"]),
     Stage("simulations", "gate", "simulated clusters keep every promise, on fixed seeds", [
         *(f"{SIMULATE} {options} --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
@@ -127,10 +133,20 @@ STAGES = [
     Stage("interop", "gate", "real processes beside Apache ZooKeeper, Curator and kazoo", [
         f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
     ], needs=["build", "release"], limit_minutes=45),
-    Stage("integrations", "gate", "a service that uses swift-log, swift-service-lifecycle and other packages", [
+
+    Stage("integrations", "deep", "a service that uses swift-log, swift-service-lifecycle and other packages", [
         nested_package_tests("Tests/Compatibility/Integrations"),
     ], needs=["build"], limit_minutes=10),
-
+    Stage("test-seeds", "deep", "the tests on virtual time pass on fresh seeds, and one seed always gives one trace", [
+        f"CONCLAVE_TEST_SEED=$SEED CONCLAVE_TEST_SEED_COUNT=10 swift test --skip-build {VIRTUAL_TESTS}",
+        "CONCLAVE_TEST_SEED=$SEED .ci/steady-tests traces",
+    ], needs=["build"], limit_minutes=45),
+    Stage("full-tests", "deep", "all Swift tests with all the seeds and cases of which `swift test` takes a sample", [
+        "CONCLAVE_TEST_EFFORT=full swift test --skip-build",
+    ], needs=["build"], limit_minutes=30),
+    Stage("frozen-tests", "deep", "all Swift tests beside two busy loops, while their process is frozen now and then", [
+        ".ci/steady-tests freezes --seed $SEED",
+    ], needs=["build"], limit_minutes=45),
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
         "sync; Benchmarks/stopped-leader",
         "Benchmarks/stopped-leader --kill -n 2",
@@ -175,6 +191,10 @@ STAGES = [
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
          "swift test --package-path Tests/Compatibility/Scopes --scratch-path .build/scopes --sanitize=thread"),
     ], limit_minutes=15),
+    Stage("socket-tests", "deep", "the tests of the recipes and the client on real sockets, under the thread sanitizer", [
+        ("SWIFT_BACKTRACE=enable=no CONCLAVE_TEST_SERVERS=bundled CONCLAVE_BUILD_ONLY=RecipesTests,ConclaveClientTests "
+         "swift test --scratch-path .build/sanitized --sanitize=thread"),
+    ], limit_minutes=60),
     Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [
         ".ci/fast-malloc .ci/platforms",
     ]),

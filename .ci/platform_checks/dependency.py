@@ -74,6 +74,7 @@ def plan_for_macos(root: Path, user: str) -> str:
 def check(root: Path, work: Path) -> list[str]:
     complaints = [f"dependency: {target['name']} has the setting {kind} in its users' builds"
                   for target in manifest.ask(root, work, "dump-package", is_strict=False)["targets"]
+                  if target["type"] != "test"
                   for setting in target["settings"] for kind in setting["kind"]
                   if kind in ("treatAllWarnings", "treatWarning", "unsafeFlags")]
     if failure := build(root, is_strict=False):

@@ -1,8 +1,12 @@
 import CConclavePlatform
 import ConclaveLibC
+import Synchronization
 
 /// Writes to standard error on behalf of a library, which owns neither that descriptor nor the process's signals.
 package enum StandardError {
+    /// A file that takes the place of standard error. Only this package's tests set it, to keep their output clean.
+    package static let replacement = Mutex<FileDescriptor?>(nil)
+
     /// Writes a text, or drops it if standard error is closed or broken.
     ///
     /// The text is also dropped if descriptor 2 no longer refers to the file with which the process was started. The
@@ -12,6 +16,7 @@ package enum StandardError {
     /// that a write can raise in the calling thread for good. It leaves the descriptor's flags alone, because other
     /// processes may share them.
     package static func write(_ text: String) {
+        if let file = replacement.withLock({ $0 }) { return write(text, to: file) { true } }
         write(text, to: .standardError) { conclave_has_standard_error() != 0 }
     }
 

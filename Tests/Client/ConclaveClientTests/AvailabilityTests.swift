@@ -5,10 +5,12 @@ import Foundation
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("How a client reports the availability of its servers", .live)
+@Suite("How a client reports the availability of its servers", .virtual)
 struct AvailabilityTests {
-    @Test("`isConnected` becomes true without any call, is false during an outage, and stays false after closing")
+    @Test(
+        "`isConnected` becomes true without any call, is false during an outage, and stays false after closing", .live)
     func readiness() async throws {
         let quorum = try await LocalQuorum.start(servers: 1)
         let ensemble = try EnsembleClient(connectingTo: quorum.connectString, options: .init(instruments: .silent))
@@ -22,7 +24,7 @@ struct AvailabilityTests {
         await quorum.stop()
     }
 
-    @Test("With awaitsFirstQuorum, a client waits beyond its connect timeout for its first session only")
+    @Test("With awaitsFirstQuorum, a client waits beyond its connect timeout for its first session only", .live)
     func firstQuorum() async throws {
         let (quorum, recorder) = (try await LocalQuorum.start(servers: 1), ClientRecorder())
         try await quorum.kill(1)

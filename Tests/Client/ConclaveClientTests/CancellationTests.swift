@@ -3,14 +3,15 @@ import ConclaveCore
 import ConclaveWire
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite(.live) struct CancellationTests {
+@Suite(.virtual) struct CancellationTests {
     @Test("A cancelled call throws at once, its late reply is discarded, and the next call gets its own reply")
     func lateAnswer() async throws {
         let server = try FakeServer()
         defer { server.stop() }
         let (client, peer) = try await server.client()
-        let task = Task { await LostConnectionTests.error { _ = try await client.data(at: "/slow") } }
+        let task = startTask { await LostConnectionTests.error { _ = try await client.data(at: "/slow") } }
         let slow = try await peer.request()
         task.cancel()
         let error = await task.value
@@ -29,7 +30,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let (client, peer) = try await server.client()
-        let task = Task {
+        let task = startTask {
             withUnsafeCurrentTask { $0?.cancel() }
             return await LostConnectionTests.error { try await client.delete("/a") }
         }
@@ -48,7 +49,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let (client, peer) = try await server.client()
-        let task = Task { await LostConnectionTests.error { _ = try await client.watchData(at: "/a") } }
+        let task = startTask { await LostConnectionTests.error { _ = try await client.watchData(at: "/a") } }
         let (xid, _) = try await peer.request()
         task.cancel()
         #expect(await task.value?.code == .cancelled)
@@ -92,7 +93,7 @@ import Testing
         async let armed = client.watchData(at: "/a")
         peer.reply(try await peer.request().xid, .data([], .owned()), to: .getData)
         let change = try await armed.change
-        let waiting = Task { await LostConnectionTests.error { _ = try await change.fired() } }
+        let waiting = startTask { await LostConnectionTests.error { _ = try await change.fired() } }
         waiting.cancel()
         #expect(await waiting.value?.code == .cancelled)
         #expect(change.event == nil)
@@ -110,7 +111,7 @@ import Testing
         defer { server.stop() }
         let (client, peer) = try await server.client()
         let seen = Mailbox<WatchEvent>()
-        let reader = Task {
+        let reader = startTask {
             for try await event in try await client.watch("/a") { seen.put(event) }
         }
         peer.reply(try await peer.request().xid, to: .addWatch)
@@ -128,7 +129,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let (client, _) = try await server.client()
-        let task = Task { try await client.holdEnd() }
+        let task = startTask { try await client.holdEnd() }
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
     }

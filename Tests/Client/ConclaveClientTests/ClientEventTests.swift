@@ -5,11 +5,12 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// The events that a client reports about its session.
-@Suite("Client events", .live)
+@Suite("Client events", .virtual)
 struct ClientEventTests {
-    @Test("A client reports the lost connection, failed attempts and reconnection when its server restarts")
+    @Test("A client reports the lost connection, failed attempts and reconnection when its server restarts", .live)
     func killedServer() async throws {
         let quorum = try await LocalQuorum.start(servers: 1)
         let recorder = ClientRecorder()
@@ -36,92 +37,92 @@ struct ClientEventTests {
 
     @Test("A session that the server expires is reported as expired, and no event follows")
     func expired() async throws {
-        let server = try await ZooKeeperServer.startTemporary()
-        let recorder = ClientRecorder()
-        let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
-        #expect(await server.expire(client.sessionID) == true)
-        await recorder.until(.expired)
-        await client.close()
-        let last = try #require(recorder.events.values.last)
-        #expect(last.kind == .expired && last.session == client.sessionID && last.level == .error)
-        #expect(recorder.kinds.count { $0 == .expired || $0 == .closed } == 1)
-        await server.stop()
+        try await TestServer.run { server in
+            let recorder = ClientRecorder()
+            let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
+            #expect(await server.expire(client.sessionID))
+            await recorder.until(.expired)
+            await client.close()
+            let last = try #require(recorder.events.values.last)
+            #expect(last.kind == .expired && last.session == client.sessionID && last.level == .error)
+            #expect(recorder.kinds.count { $0 == .expired || $0 == .closed } == 1)
+        }
     }
 
     @Test("Resuming a session with a wrong password fails as expired, and is reported before the call throws")
     func wrongPassword() async throws {
-        let server = try await ZooKeeperServer.startTemporary()
-        let owner = try await ZooKeeperClient.connect(to: server.connectString)
-        let recorder = ClientRecorder()
-        var options = recorder.options
-        options.resume = SessionTicket(session: owner.sessionID, password: [UInt8](repeating: 7, count: 16))
-        let chosen = options
-        let error = await LostConnectionTests.error {
-            _ = try await ZooKeeperClient.connect(to: server.connectString, options: chosen)
+        try await TestServer.run { server in
+            let owner = try await ZooKeeperClient.connect(to: server.connectString)
+            let recorder = ClientRecorder()
+            var options = recorder.options
+            options.resume = SessionTicket(session: owner.sessionID, password: [UInt8](repeating: 7, count: 16))
+            let chosen = options
+            let error = await LostConnectionTests.error {
+                _ = try await ZooKeeperClient.connect(to: server.connectString, options: chosen)
+            }
+            #expect(error?.code == .sessionExpired)
+            #expect(recorder.kinds == [.connecting, .expired])
+            await owner.close()
         }
-        #expect(error?.code == .sessionExpired)
-        #expect(recorder.kinds == [.connecting, .expired])
-        await owner.close()
-        await server.stop()
     }
 
     @Test("Refused credentials end the client with an authenticationFailed event that omits the secret")
     func refusedCredentials() async throws {
-        let server = try await ZooKeeperServer.startTemporary()
-        let recorder = ClientRecorder()
-        let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
-        let error = await LostConnectionTests.error {
-            try await client.authenticate(Credential(scheme: "odd", secret: Array("hunter2".utf8)))
+        try await TestServer.run { server in
+            let recorder = ClientRecorder()
+            let client = try await ZooKeeperClient.connect(to: server.connectString, options: recorder.options)
+            let error = await LostConnectionTests.error {
+                try await client.authenticate(Credential(scheme: "odd", secret: Array("hunter2".utf8)))
+            }
+            #expect(error?.code == .authenticationFailed)
+            await client.close()
+            #expect(recorder.kinds == [.connecting, .connected, .authenticationFailed])
+            #expect(!recorder.events.values.contains { "\($0)".contains("hunter2") })
+            #expect(recorder.ended.values.map(\.name) == ["authenticate"])
+            #expect(recorder.ended.values.first?.error?.code == .authenticationFailed)
         }
-        #expect(error?.code == .authenticationFailed)
-        await client.close()
-        #expect(recorder.kinds == [.connecting, .connected, .authenticationFailed])
-        #expect(!recorder.events.values.contains { "\($0)".contains("hunter2") })
-        #expect(recorder.ended.values.map(\.name) == ["authenticate"])
-        #expect(recorder.ended.values.first?.error?.code == .authenticationFailed)
-        await server.stop()
     }
 
     @Test("If no server listens, the client reports failed attempts with a reason, then one unreachable event")
     func unreachable() async throws {
-        let port = try ReservedPort()
-        port.lend()
+        let port = try testNetwork.listen { $0.cut() }
+        port.close()
         let recorder = ClientRecorder()
         var options = recorder.options
         options.connectTimeout = .milliseconds(200)
         let chosen = options
         let error = await LostConnectionTests.error {
-            _ = try await ZooKeeperClient.connect(to: "127.0.0.1:\(port.number)", options: chosen)
+            _ = try await ZooKeeperClient.connect(to: port.connectString, options: chosen)
         }
         #expect(error?.code == .unreachable)
         let events = recorder.events.values
-        #expect(events.first?.description == "connecting to 127.0.0.1:\(port.number)")
+        #expect(events.first?.description == "connecting to \(port.connectString)")
         let failure = try #require(events.first { $0.kind == .attemptFailed })
-        #expect(failure.server == "127.0.0.1:\(port.number)" && failure.reason?.isEmpty == false)
+        #expect(failure.server == port.connectString && failure.reason?.isEmpty == false)
         #expect(events.last?.kind == .unreachable && events.count { $0.kind == .unreachable } == 1)
     }
 
     @Test("The client reports holdLapsed when its hold window closes, and holdRestored after a write is answered")
     func holdWindow() async throws {
-        let server = try await ZooKeeperServer.startTemporary()
-        let recorder = ClientRecorder()
-        var options = recorder.options
-        options.sessionTimeout = .seconds(30)
-        // Closes half a second after each answered write; pings are rare.
-        options.holdMargin = .milliseconds(29_500)
-        let client = try await ZooKeeperClient.connect(to: server.connectString, options: options)
-        await recorder.until(.holdLapsed)
-        // An answer that took too long opens nothing.
-        while !recorder.kinds.contains(.holdRestored), !Task.isCancelled {
-            _ = try await client.setData(at: "/", to: [])
+        try await TestServer.run { server in
+            let recorder = ClientRecorder()
+            var options = recorder.options
+            options.sessionTimeout = .seconds(30)
+            // Closes half a second after each answered write; pings are rare.
+            options.holdMargin = .milliseconds(29_500)
+            let client = try await ZooKeeperClient.connect(to: server.connectString, options: options)
+            await recorder.until(.holdLapsed)
+            // An answer that took too long opens nothing.
+            while !recorder.kinds.contains(.holdRestored), !Task.isCancelled {
+                _ = try await client.setData(at: "/", to: [])
+            }
+            await client.close()
+            #expect(Array(recorder.kinds.prefix(4)) == [.connecting, .connected, .holdLapsed, .holdRestored])
+            #expect(recorder.kinds.last == .closed)
         }
-        await client.close()
-        #expect(Array(recorder.kinds.prefix(4)) == [.connecting, .connected, .holdLapsed, .holdRestored])
-        #expect(recorder.kinds.last == .closed)
-        await server.stop()
     }
 
-    @Test("Slow instruments do not block calls, and receive every event before close returns")
+    @Test("Slow instruments do not block calls, and receive every event before close returns", .live)
     func slowInstruments() async throws {
         // The instruments hold up a thread of Swift's pool. Not aside, where it would wait behind minutes of simulations.
         try await withTaskExecutorPreference(OwnThread()) { try await useSlowInstruments() }
@@ -129,7 +130,7 @@ struct ClientEventTests {
 
     private func useSlowInstruments() async throws {
         struct Slow: ClientInstruments {
-            let gate: Gate
+            let gate: ThreadGate
             let heard: Heard<ClientEvent.Kind>
 
             func happened(_ event: ClientEvent) {
@@ -137,18 +138,18 @@ struct ClientEventTests {
                 heard.put(event.kind)
             }
         }
-        let server = try await ZooKeeperServer.startTemporary()
-        let slow = Slow(gate: Gate(), heard: Heard())
-        slow.gate.close()
-        let client = try await ZooKeeperClient.connect(to: server.connectString, options: .init(instruments: slow))
-        try await client.create("/a")
-        #expect(slow.heard.values.isEmpty)
-        async let closing: Void = client.close()
-        await LostConnectionTests.wait(for: .closed, of: client)
-        slow.gate.open()
-        await closing
-        #expect(slow.heard.values == [.connecting, .connected, .closed])
-        await server.stop()
+        try await TestServer.run { server in
+            let slow = Slow(gate: ThreadGate(), heard: Heard())
+            slow.gate.close()
+            let client = try await ZooKeeperClient.connect(to: server.connectString, options: .init(instruments: slow))
+            try await client.create("/a")
+            #expect(slow.heard.values.isEmpty)
+            async let closing: Void = client.close()
+            await LostConnectionTests.wait(for: .closed, of: client)
+            slow.gate.open()
+            await closing
+            #expect(slow.heard.values == [.connecting, .connected, .closed])
+        }
     }
 
     @Test("Descriptions of events, calls and recipe steps escape control characters and stay on one line")

@@ -3,11 +3,11 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import ConclaveWire
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("Closing a client that loses its connection", .live)
+@Suite("Closing a client that loses its connection", .virtual)
 struct CloseRetryTests {
     /// Accepts the next connection, which must resume the session and close it.
     private func nextClose(at server: FakeServer) async throws -> (peer: FakePeer, xid: Int32) {
@@ -35,7 +35,7 @@ struct CloseRetryTests {
         let (client, peer) = try await server.client()
         peer.cut()
         _ = try await server.connection().connectRequest()
-        let closing = Task { await client.close() }
+        let closing = startTask { await client.close() }
         closing.cancel()
         // A server without a leader closes the connections that it accepts.
         try await server.connection().cut()
@@ -84,7 +84,7 @@ struct CloseRetryTests {
         let other = hasRelease ? try FakeServer() : nil
         defer { other?.stop() }
         let (client, silent) = try await connect(to: server, beside: other)
-        let release = hasRelease ? Task { try await client.delete("/lock") } : nil
+        let release = hasRelease ? startTask { try await client.delete("/lock") } : nil
         if hasRelease { _ = try await silent.request() }
         async let closed: Void = client.close()
         #expect(try await silent.request().body == .closeSession)
@@ -104,12 +104,12 @@ struct CloseRetryTests {
         let other = servers > 1 ? try FakeServer() : nil
         defer { other?.stop() }
         let (client, slow) = try await connect(to: server, beside: other)
-        let write = Task { try await client.create("/a", [UInt8](repeating: 1, count: bytes)) }
+        let write = startTask { try await client.create("/a", [UInt8](repeating: 1, count: bytes)) }
         _ = try await slow.request()
-        let start = ContinuousClock.now
+        let start = TestClock.now
         async let closed: Void = client.close()
         await #expect(throws: ZooKeeperError.self) { try await write.value }
-        #expect(start.duration(to: .now) > .milliseconds(2_500))
+        #expect(start.duration(to: TestClock.now) > .milliseconds(2_500))
         await closed
     }
 
@@ -120,8 +120,8 @@ struct CloseRetryTests {
         let (client, peer) = try await server.client()
         peer.cut()
         try await client.untilDisconnected()
-        let time = await ContinuousClock().measure { await client.close() }
-        #expect(time > .seconds(1) && time < .seconds(15))
+        let time = await expectEnd(within: .seconds(15)) { await client.close() }
+        #expect(time > .seconds(1))
     }
 
     @Test("A client that never had a session closes without waiting")
@@ -131,12 +131,12 @@ struct CloseRetryTests {
         let client = try EnsembleClient(connectingTo: server.connectString)
         _ = client.session
         _ = try await server.connection().connectRequest()
-        #expect(await ContinuousClock().measure { await client.close() } < .milliseconds(1_900))
+        await expectEnd(within: .milliseconds(1_900)) { await client.close() }
     }
 
     @Test("A client whose servers have all stopped closes without waiting")
     func withoutServers() async throws {
-        let client = try await withServer { try await ZooKeeperClient.connect(to: $0.connectString) }
-        #expect(await ContinuousClock().measure { await client.close() } < .milliseconds(1_900))
+        let client = try await TestServer.run { try await ZooKeeperClient.connect(to: $0.connectString) }
+        await expectEnd(within: .milliseconds(1_900)) { await client.close() }
     }
 }

@@ -3,8 +3,9 @@ import ConclaveCore
 import ConclaveWire
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite(.live) struct ConnectionTests {
+@Suite(.virtual) struct ConnectionTests {
     @Test("Closing refuses new calls, lets pending calls finish, and returns to every caller")
     func close() async throws {
         let server = try FakeServer()
@@ -39,7 +40,7 @@ import Testing
         #expect(await call?.code == .closed)
     }
 
-    @Test("A client that is deallocated closes its session and its connection")
+    @Test("A client that is deallocated closes its session and its connection", .alsoOnSockets)
     func dropped() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -73,7 +74,7 @@ import Testing
         }
     }
 
-    @Test("The client decodes replies that arrive byte by byte, and many replies that arrive together")
+    @Test("The client decodes replies that arrive byte by byte, and many replies that arrive together", .alsoOnSockets)
     func pieces() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -95,7 +96,7 @@ import Testing
         }
     }
 
-    @Test("Requests that overflow the socket buffer are sent completely once the server reads again")
+    @Test("Requests that overflow the socket buffer are sent completely once the server reads again", .alsoOnSockets)
     func fullSocket() async throws {
         let server = try FakeServer()
         defer { server.stop() }
@@ -124,7 +125,7 @@ import Testing
         defer { server.stop() }
         let (client, peer) = try await server.client()
         let tasks = (0..<4).map { task in
-            Task { for number in 0..<100 { try await client.sync("/\(task)/\(number)") } }
+            startTask { for number in 0..<100 { try await client.sync("/\(task)/\(number)") } }
         }
         var next = [0, 0, 0, 0]
         for _ in 0..<400 {
@@ -198,7 +199,9 @@ import Testing
         #expect(error?.message.contains("operation 1 of 3 (delete)") == true)
     }
 
-    @Test("A client on a read-only server moves to a server with a quorum, and only then has a hold window")
+    @Test(
+        "A client on a read-only server moves to a server with a quorum, and only then has a hold window",
+        .alsoOnSockets)
     func readOnly() async throws {
         let (poor, rich) = (try FakeServer(), try FakeServer())
         defer {

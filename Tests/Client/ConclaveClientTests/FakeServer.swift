@@ -1,66 +1,67 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveWire
-import Foundation
 import Synchronization
 import TestLanes
+import Testing
+import VirtualTime
 import WireFixtures
 
-@testable import ConclaveSystem
-
-/// A listening socket whose every answer the test plays itself.
-///
-/// Blocking sockets on threads of its own, so that nothing of what is tested takes part in it.
+/// A server whose every answer the test plays itself.
 final class FakeServer: Sendable {
-    let connectString: String
-    private let listener: OwnedSocket
-    private let peers = Mailbox<FakePeer>()
-    private let probeAnswer = Mutex<String?>(nil)
-    private let isRefusing = Mutex(false)
-    /// Kept open until the server stops, whether the test holds them or not.
-    private let kept = Mutex<[FakePeer]>([])
+    /// The state that the listener's callbacks share with the test.
+    private final class Door: Sendable {
+        let peers = Mailbox<FakePeer>()
+        let probeAnswer = Mutex<String?>(nil)
+        let isRefusing = Mutex(false)
+        let links = Mutex<[any TestLink]>([])
+
+        func accept(_ link: any TestLink) {
+            links.withLock { $0.append(link) }
+            guard !isRefusing.withLock({ $0 }) else { return link.cut() }
+            let peer = FakePeer(link)
+            link.receive { [self] bytes in
+                if peer.isUnused {
+                    guard bytes != Array("isro".utf8) else { return answerProbe(on: link) }
+                    guard bytes != nil else { return }
+                    peers.put(peer)
+                }
+                peer.received(bytes)
+            }
+        }
+
+        private func answerProbe(on link: any TestLink) {
+            guard let answer = probeAnswer.withLock({ $0 }) else { return }
+            link.send(Array(answer.utf8))
+            link.cut()
+        }
+    }
 
     static let session = SessionID(rawValue: 0x5_0000_0000_0001)
     static let password = [UInt8](1...16)
 
-    init() throws {
-        let listener = try OwnedSocket(UnsharedPort.take { try Socket.listen(on: .loopback(port: $0)) })
-        // Handed on to what is accepted, so that tests fill it soon.
-        try listener.socket.setOption(SOL_SOCKET, SO_RCVBUF, 65_536, "SO_RCVBUF")
-        self.listener = listener
-        connectString = listener.socket.localAddress?.description ?? ""
-        _ = try ThreadHandle(name: "fake server") { [peers, weak self] in
-            while case .accepted(let socket, _) = listener.socket.accept() {
-                guard let owned = try? OwnedSocket(socket), self?.isRefusing.withLock({ $0 }) == false else { continue }
-                if let answer = self?.probeAnswer.withLock({ $0 }), owned.isProbe {
-                    _ = socket.send(Array(answer.utf8), from: 0)
-                } else if let peer = try? FakePeer(owned) {
-                    peers.put(peer)
-                }
-            }
-        }
-    }
+    private let door = Door()
+    private let listener: TestListener
 
-    /// Has connections closed as they come.
-    func refuse(_ isRefusing: Bool) { self.isRefusing.withLock { $0 = isRefusing } }
+    init() throws { listener = try testNetwork.listen { [door] in door.accept($0) } }
 
-    /// What connections are told that ask whether this server is read-only; until then they are taken for clients.
-    func answerProbes(_ answer: String) { probeAnswer.withLock { $0 = answer } }
+    var connectString: String { listener.connectString }
+
+    /// Sets whether new connections are closed as they arrive.
+    func refuse(_ isRefusing: Bool) { door.isRefusing.withLock { $0 = isRefusing } }
+
+    /// Sets the answer to connections that ask whether this server is read-only. Until then, they get no answer.
+    func answerProbes(_ answer: String) { door.probeAnswer.withLock { $0 = answer } }
 
     /// Refuses new connections and ends the others.
     func stop() {
-        // Darwin cannot shut down a listening socket, so new connections are closed as they arrive.
         refuse(true)
-        listener.shutDown()
-        for peer in kept.withLock({ $0 }) { peer.cut() }
+        listener.close()
+        for link in door.links.withLock({ $0 }) { link.cut() }
     }
 
-    /// The next connection, as it comes.
-    func connection() async throws -> FakePeer {
-        let peer = try await peers.next()
-        kept.withLock { $0.append(peer) }
-        return peer
-    }
+    /// Waits for the next connection on which a client sends something.
+    func connection() async throws -> FakePeer { try await door.peers.next() }
 
     /// The next connection, with a session.
     func session(
@@ -90,31 +91,27 @@ final class FakeServer: Sendable {
 
 /// One connection of a ``FakeServer``.
 final class FakePeer: Sendable {
-    private let owned: OwnedSocket
-    /// `nil`: the client has closed.
-    private let frames = Mailbox<[UInt8]?>()
-    private let gate = Gate()
-
     struct Closed: Error {}
 
-    init(_ owned: OwnedSocket) throws {
-        self.owned = owned
-        try owned.socket.setNoDelay()
-        let (frames, gate) = (frames, gate)
-        _ = try ThreadHandle(name: "fake peer") {
-            var decoder = FrameDecoder()
-            let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 18, alignment: 8)
-            defer { memory.deallocate() }
-            while case .bytes(let count) = owned.socket.receive(into: memory), count > 0 {
-                gate.wait()
-                decoder.append(UnsafeBufferPointer(rebasing: memory.bindMemory(to: UInt8.self)[..<count]).span)
-                while let frame = try? decoder.nextFrame() { frames.put(Array(decoder.buffer[frame])) }
-            }
-            frames.put(nil)
-        }
-    }
+    private let link: any TestLink
+    /// The client's frames, followed by `nil` when the client has closed the connection.
+    private let frames = Mailbox<[UInt8]?>()
+    private let input = Mutex((decoder: FrameDecoder(), isUnused: true))
+
+    fileprivate init(_ link: any TestLink) { self.link = link }
 
     // MARK: From the client
+
+    fileprivate var isUnused: Bool { input.withLock { $0.isUnused } }
+
+    fileprivate func received(_ bytes: [UInt8]?) {
+        guard let bytes else { return frames.put(nil) }
+        input.withLock { input in
+            input.isUnused = false
+            input.decoder.append(bytes.span)
+            while let frame = try? input.decoder.nextFrame() { frames.put(Array(input.decoder.buffer[frame])) }
+        }
+    }
 
     func frame() async throws -> [UInt8] {
         guard let frame = try await frames.next() else { throw Closed() }
@@ -195,64 +192,15 @@ final class FakePeer: Sendable {
         send(writer.bytes)
     }
 
-    func send(_ bytes: [UInt8]) {
-        var offset = 0
-        while offset < bytes.count, case .bytes(let count) = owned.socket.send(bytes, from: offset) { offset += count }
-    }
+    func send(_ bytes: [UInt8]) { link.send(bytes) }
 
     /// Stops reading after the bytes under way, until ``resumeReading()``.
-    func pauseReading() { gate.close() }
+    func pauseReading() { link.pauseReading() }
 
-    func resumeReading() { gate.open() }
+    func resumeReading() { link.resumeReading() }
 
     /// Ends the connection in both directions.
-    func cut() { owned.shutDown() }
-}
-
-/// Holds a thread while it is closed.
-final class Gate: Sendable {
-    // NSCondition is safe for threads; the flag is touched under its lock only.
-    private let condition = NSCondition()
-    nonisolated(unsafe) private var isOpen = true
-
-    func close() { condition.withLock { isOpen = false } }
-
-    func open() {
-        condition.withLock {
-            isOpen = true
-            condition.broadcast()
-        }
-    }
-
-    /// Blocks the reading thread. The limit outlasts any test, and frees the thread if a test has left the gate closed.
-    func wait() {
-        let deadline = Date(timeIntervalSinceNow: 300)
-        condition.withLock {
-            while !isOpen, condition.wait(until: deadline) {}
-        }
-    }
-}
-
-/// A blocking socket that is closed when no thread uses it any more, so that its number never means another one.
-final class OwnedSocket: Sendable {
-    let socket: Socket
-
-    init(_ socket: Socket) throws {
-        self.socket = socket
-        try socket.descriptor.setNonBlocking(false)
-    }
-
-    deinit { socket.close() }
-
-    /// Whether the first bytes are the word `isro`; they are not taken.
-    var isProbe: Bool {
-        var word: [UInt8] = [0, 0, 0, 0]
-        let count = recv(socket.descriptor.rawValue, &word, 4, Int32(MSG_PEEK) | Int32(MSG_WAITALL))
-        return count == 4 && word == Array("isro".utf8)
-    }
-
-    /// Ends both directions and wakes the threads that wait for it.
-    func shutDown() { shutdown(socket.descriptor.rawValue, Int32(SHUT_RDWR)) }
+    func cut() { link.cut() }
 }
 
 extension Stat {

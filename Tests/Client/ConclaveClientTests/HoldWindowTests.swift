@@ -2,28 +2,28 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveWire
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Whether an answered write extends the hold window at once, for each kind of server. Without ping confirmation and
 /// with a timeout of 10 s, the client waits 2 s before it counts a write, which is far longer than these tests take.
-@Suite(.live) struct HoldWindowTests {
+@Suite(.virtual) struct HoldWindowTests {
     private static let margin = Duration.milliseconds(500)
 
     /// Asks for something harmless until so much time has passed that a later window can be told from an earlier one.
     private static func pass(_ request: () async throws -> Void) async throws {
-        let begin = ContinuousClock.now
-        while .now < begin + .milliseconds(50) { try await request() }
+        let begin = TestClock.now
+        while TestClock.now < begin + .milliseconds(50) { try await request() }
     }
 
-    @Suite(.onServer) struct Live {
+    @Suite struct Live {
         @Test("An answered write extends the hold window at once on a Conclave server, but not yet on Apache's")
         func write() async throws {
-            let isOurs = ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil
+            let isOurs = !LiveServer.isForeign
             try await withClient(options: .init(sessionTimeout: .seconds(10))) { client, _ in
                 try #require(client.sessionTimeout == .seconds(10))
-                let first = ContinuousClock.now + client.sessionTimeout - HoldWindowTests.margin
+                let first = TestClock.now + client.sessionTimeout - HoldWindowTests.margin
                 try await HoldWindowTests.pass { _ = try await client.exists("/a") }
                 try await client.create("/a")
                 // This reply arrives after the reply to the client's ping confirmation request.
@@ -43,7 +43,7 @@ import Testing
     func unknownServer() async throws {
         let server = try FakeServer()
         let (client, peer) = try await server.client(timeout: 10_000)
-        let first = ContinuousClock.now + client.sessionTimeout - Self.margin
+        let first = TestClock.now + client.sessionTimeout - Self.margin
         func answer(_ request: @escaping @Sendable () async throws -> Void) async throws {
             async let done: Void = request()
             peer.reply(try await peer.request().xid)

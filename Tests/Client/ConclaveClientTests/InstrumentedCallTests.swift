@@ -4,9 +4,10 @@ import ConclaveServer
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// How calls and recipe steps are reported to instruments.
-@Suite("Instrumented calls", .live)
+@Suite("Instrumented calls", .virtual)
 struct InstrumentedCallTests {
     @Test("Instruments see each call begin and end once, with the error that the call throws")
     func errors() async throws {
@@ -56,13 +57,13 @@ struct InstrumentedCallTests {
         defer { server.stop() }
         let recorder = ClientRecorder()
         let (client, peer) = try await server.client { $0.instruments = recorder }
-        let task = Task { await LostConnectionTests.error { _ = try await client.data(at: "/slow") } }
+        let task = startTask { await LostConnectionTests.error { _ = try await client.data(at: "/slow") } }
         _ = try await peer.request()
         #expect(recorder.begun.values.count == 1 && recorder.ended.values.isEmpty)
         task.cancel()
         #expect(await task.value?.code == .cancelled)
         #expect(recorder.ended.values.map(\.error?.code) == [.cancelled])
-        let late = Task {
+        let late = startTask {
             withUnsafeCurrentTask { $0?.cancel() }
             return await LostConnectionTests.error { try await client.delete("/a") }
         }
@@ -144,9 +145,9 @@ struct InstrumentedCallTests {
     private func withLiveClient(
         _ instruments: (any ClientInstruments)?, _ body: (ZooKeeperClient) async throws -> Void
     ) async throws {
-        let server = try await ZooKeeperServer.startTemporary()
-        try await withZooKeeperClient(
-            connectedTo: server.connectString, options: .init(instruments: instruments), body)
-        await server.stop()
+        try await TestServer.run { server in
+            try await withZooKeeperClient(
+                connectedTo: server.connectString, options: .init(instruments: instruments), body)
+        }
     }
 }

@@ -2,9 +2,10 @@ import ConclaveClient
 import ConclaveCore
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Several instruments on one client.
-@Suite("Joined instruments", .live)
+@Suite("Joined instruments", .virtual)
 struct JoinedInstrumentsTests {
     /// Notes what it hears, under a name.
     private struct Note: ClientInstruments {

@@ -3,9 +3,10 @@ import ConclaveCore
 import ConclaveWire
 import TestLanes
 import Testing
+import VirtualTime
 
 /// A client whose server is played by the test.
-@Suite(.live) struct LostConnectionTests {
+@Suite(.virtual) struct LostConnectionTests {
     @Test("The client keeps trying to connect after closed connections and malformed handshakes, until it succeeds")
     func stubbornConnect() async throws {
         let server = try FakeServer()
@@ -147,7 +148,7 @@ import Testing
         let end = try await client.holdEnd()
         #expect(end == .lapsed || client.state == .expired, "\(String(describing: end))")
         #expect(!client.isHolding)
-        #expect(client.validUntil <= ContinuousClock.now)
+        #expect(client.validUntil <= TestClock.now)
         await Self.wait(for: .expired, of: client)
         let error = await Self.error { _ = try await client.exists("/") }
         #expect(error?.code == .sessionExpired)
@@ -188,7 +189,7 @@ import Testing
     func cancelledConnect() async throws {
         let server = try FakeServer()
         defer { server.stop() }
-        let task = Task { await Self.error { _ = try await ZooKeeperClient.connect(to: server.connectString) } }
+        let task = startTask { await Self.error { _ = try await ZooKeeperClient.connect(to: server.connectString) } }
         let peer = try await server.connection()
         _ = try await peer.connectRequest()
         task.cancel()

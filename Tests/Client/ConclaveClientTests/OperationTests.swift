@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import Synchronization
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Every operation against a server: the bundled one, or any other.
-@Suite(.onServer, .live) struct OperationTests {
-    @Test("Reads with the latest consistency return data, children and ACLs, and can set a watch")
+@Suite(.virtual) struct OperationTests {
+    @Test("Reads with the latest consistency return data, children and ACLs, and can set a watch", .alsoOnSockets)
     func strongReads() async throws {
         try await withClient { client, _ in
             let made = try await client.create("/a", [1])
@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    @Test("Creating, reading, updating and deleting nodes gives the expected data, stats and errors")
+    @Test("Creating, reading, updating and deleting nodes gives the expected data, stats and errors", .alsoOnSockets)
     func life() async throws {
         try await withClient { client, _ in
             #expect(try await client.exists("/a") == nil)
@@ -57,7 +57,9 @@ import Testing
         }
     }
 
-    @Test("Sequential nodes are numbered, and ephemeral nodes have an owner, no children, and end with the session")
+    @Test(
+        "Sequential nodes are numbered, and ephemeral nodes have an owner, no children, and end with the session",
+        .alsoOnSockets)
     func modes() async throws {
         try await withClient { client, servers in
             let first = try await client.create("/s-", mode: .persistentSequential)
@@ -203,7 +205,7 @@ import Testing
     func cancelledAtEachStep() async throws {
         try await withClient { client, _ in
             for target in 1...4 {
-                let task = Task {
+                let task = startTask {
                     await ClientStep.$observer.withValue(StepCanceller(at: target).step) {
                         await LostConnectionTests.error {
                             try await client.create("/c\(target)")

@@ -3,9 +3,10 @@ import ConclaveCore
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Making and printing the values that a client is configured with.
-@Suite("Options and secrets", .live)
+@Suite("Options and secrets", .virtual)
 struct OptionsTests {
     typealias Options = ZooKeeperClient.Options
 

@@ -3,8 +3,9 @@ import ConclaveCore
 import ConclaveWire
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite(.live) struct ProtectedCreateTests {
+@Suite(.virtual) struct ProtectedCreateTests {
     static let id = "8f2c9b66-0000-4000-8000-00000000000a"
     static let own = "_c_\(id)-lock-0000000004"
 
@@ -88,7 +89,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let (client, first) = try await server.client()
-        let task = Task { await LostConnectionTests.error { _ = try await Self.create(client) } }
+        let task = startTask { await LostConnectionTests.error { _ = try await Self.create(client) } }
         _ = try await first.request()
         task.cancel()
         #expect(await task.value?.code == .cancelled)

@@ -2,9 +2,9 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// A path for a session file, gone with the test.
 private final class Place: Sendable {
@@ -146,7 +146,7 @@ struct SessionFileTests {
     }
 }
 
-@Suite("Clients with a session file", .onServer, .live)
+@Suite("Clients with a session file", .virtual)
 struct SessionFileClientTests {
     private let place: Place
 
@@ -168,17 +168,17 @@ struct SessionFileClientTests {
         try await withClient { observer, servers in
             try place.leave(try await deadSession(at: servers, owning: "/held"), servers: servers)
             let (_, gone) = try await observer.watchData(at: "/held")
-            let start = ContinuousClock.now
-            if isEnsemble {
-                try await withEnsembleClient(connectingTo: servers, options: place.options) { _ in
-                    _ = try await gone.fired()
-                }
-            } else {
-                try await withZooKeeperClient(connectedTo: servers, options: place.options) { _ in
-                    _ = try await gone.fired()
+            try await expectEnd(within: .seconds(30)) {
+                if isEnsemble {
+                    try await withEnsembleClient(connectingTo: servers, options: place.options) { _ in
+                        _ = try await gone.fired()
+                    }
+                } else {
+                    try await withZooKeeperClient(connectedTo: servers, options: place.options) { _ in
+                        _ = try await gone.fired()
+                    }
                 }
             }
-            #expect(ContinuousClock.now - start < .seconds(30))
         }
     }
 

@@ -5,9 +5,10 @@ import ConclaveWire
 import Foundation
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Requests, answers and lists of events that are too long, with a server that is played by the test.
-@Suite(.live) struct SizeLimitTests {
+@Suite(.virtual) struct SizeLimitTests {
     @Test("A request that the server refuses as too large throws with its path, size and limit, and a known outcome")
     func refusedByServer() async throws {
         let server = try FakeServer()
@@ -53,7 +54,7 @@ import Testing
         let server = try FakeServer()
         defer { server.stop() }
         let (client, first) = try await server.client()
-        let trying = Task {
+        let trying = startTask {
             while true {
                 let error = await LostConnectionTests.error {
                     try await client.setData(at: "/a", to: [UInt8](repeating: 1, count: 200_000))
@@ -206,20 +207,10 @@ extension SizeLimitTests {
     private static func withServer(
         maximumFrameBytes: Int, _ body: (ZooKeeperClient, String) async throws -> Void
     ) async throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "sizes-\(UUID().uuidString)").path
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        var settings = ServerConfiguration(dataDirectory: folder)
-        settings.clientPort = 0
-        settings.maximumFrameBytes = maximumFrameBytes
-        let server = try await ZooKeeperServer.start(settings)
-        do {
+        try await TestServer.run(configure: { $0.maximumFrameBytes = maximumFrameBytes }) { server in
             let servers = server.connectString
             try await withZooKeeperClient(connectedTo: servers) { try await body($0, servers) }
-        } catch {
-            await server.stop()
-            throw error
         }
-        await server.stop()
     }
 }
 

@@ -1,11 +1,11 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Subtrees of all shapes are listed and deleted.
-@Suite(.onServer, .live) struct SubtreeTests {
+@Suite(.virtual) struct SubtreeTests {
     @Test("A node whose list of children exceeds the request size limit can be listed, watched and deleted")
     func longLists() async throws {
         try await withClient { client, _ in
@@ -27,7 +27,9 @@ import Testing
         }
     }
 
-    @Test("deleteSubtree removes exactly the given tree, for random shapes and different batch sizes", arguments: 1...8)
+    @Test(
+        "deleteSubtree removes exactly the given tree, for random shapes and different batch sizes",
+        arguments: effort([1, 2, 4, 7], full: Array(1...8)))
     func randomTrees(_ seed: Int) async throws {
         try await withClient { client, _ in
             var random = SeededRandom(seed: UInt64(seed))
@@ -76,7 +78,7 @@ import Testing
         try await withClient { client, _ in
             try await client.create("/a")
             try await client.transaction((0..<500).map { .create("/a/\($0)", []) })
-            let task = Task {
+            let task = startTask {
                 await ClientStep.$observer.withValue(StepCanceller(at: 7).step) {
                     await LostConnectionTests.error { try await client.deleteSubtree("/a", batch: 1) }
                 }

@@ -3,8 +3,9 @@ import ConclaveCore
 import ConclaveWire
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("Unknown outcomes", .live)
+@Suite("Unknown outcomes", .virtual)
 struct UnknownOutcomeTests {
     enum Mishap: CaseIterable {
         case endOfSession, close, unreadableReply, replyFailsAtServer

@@ -1,11 +1,11 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite(.onServer, .live) struct WatchingTests {
-    @Test("One-shot watches on data, children and existence each report the first matching change")
+@Suite(.virtual) struct WatchingTests {
+    @Test("One-shot watches on data, children and existence each report the first matching change", .alsoOnSockets)
     func oneShot() async throws {
         try await withClient { client, servers in
             try await client.create("/a", [1])
@@ -35,7 +35,9 @@ import Testing
         }
     }
 
-    @Test("A persistent watch reports every change of its node, and a recursive watch every change in the subtree")
+    @Test(
+        "A persistent watch reports every change of its node, and a recursive watch every change in the subtree",
+        .alsoOnSockets)
     func persistent() async throws {
         try await withClient { client, servers in
             try await withZooKeeperClient(connectedTo: servers) { watcher in
@@ -63,7 +65,8 @@ import Testing
         }
     }
 
-    @Test("removeWatches ends only the watches of the given kind, and a second removal throws noWatcher")
+    @Test(
+        "removeWatches ends only the watches of the given kind, and a second removal throws noWatcher", .alsoOnSockets)
     func removed() async throws {
         try await withClient { client, _ in
             try await client.create("/a")

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
+import VirtualTime
 
 /// A session in a part of the tree of its own, gone afterwards.
 func withClient(
     options: ZooKeeperClient.Options = .init(), _ body: (ZooKeeperClient, String) async throws -> Void
 ) async throws {
-    let servers = LiveServer.servers + "/client-" + String(UInt64.random(in: 0 ... .max), radix: 16)
+    let servers = LiveServer.servers + "/client-" + LiveServer.uniqueName()
     try await withZooKeeperClient(connectedTo: servers, options: options) { client in
         try await client.ensurePath("/")
         do {

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Codable and Date values in recipes", .live, .onServer)
+@Suite("Codable and Date values in recipes", .virtual)
 struct CodableValueTests {
     private struct Plain: Codable, Equatable {
         let b: Int
@@ -27,7 +27,7 @@ struct CodableValueTests {
         _ value: Value, isItem item: some Sequence<UInt8>, configuration: [UInt8]? = nil, _ client: ZooKeeperClient,
         _ root: String
     ) async throws {
-        let (path, configuration) = (root + "/" + UUID().uuidString, configuration ?? Array(item))
+        let (path, configuration) = (root + "/" + LiveServer.uniqueName(), configuration ?? Array(item))
         let queue = DistributedQueue<Coded<Value>>(client, at: path + "/queue")
         try await queue.put(Coded(value))
         #expect(try await queue.list().map(\.bytes) == [Array(item)])

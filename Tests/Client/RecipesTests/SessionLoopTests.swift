@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The loop over sessions", .live, .onServer)
+@Suite("The loop over sessions", .virtual)
 struct SessionLoopTests {
     private struct Mishap: Error {}
 

@@ -35,12 +35,12 @@ ALONE += ("earlier", "elections-releases", "recovery-earlier")
 ALONE += ("deploy-", "restarts-500", "members-")
 
 #: Checks in which Apache's release matters run against both; the others run against the newer one.
-BOTH = ("client", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
+BOTH = ("client-all", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
         "migration-restart", "recovery-apache-joins", "recovery-apache-members", "recovery-apache-standalone",
         "apache-data-trial", "apache-data-emptied")
 
 #: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
-SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-optimized",
+SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-",
         "sasl-flapping", "words-once", "recovery-", "apache-data-", "production", "deploy-", "restarts-500", "members-")
 
 

@@ -14,7 +14,9 @@ struct ParserPropertyTests {
         #expect(!names.isEmpty)
         for name in names {
             let seed = try StoreFile.read("\(folder)/\(name)")
-            for bytes in [seed] + mutations(of: seed, count: parser == .jks ? 40 : 300) {
+            for bytes in [seed]
+                + mutations(of: seed, count: parser == .jks ? effort(10, full: 40) : effort(100, full: 300))
+            {
                 #expect(parser.check(bytes) == nil, "\(name): \(bytes)")
             }
         }

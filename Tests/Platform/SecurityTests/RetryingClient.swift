@@ -1,6 +1,7 @@
 import ConclaveClient
 import TestFixtures
 import TestLanes
+import Testing
 
 /// Returns a client that keeps trying to connect, and the recorder of its failures.
 func retryingClient(_ server: String, _ tls: ZooKeeperClient.TLS?) throws -> (EnsembleClient, ClientRecorder) {

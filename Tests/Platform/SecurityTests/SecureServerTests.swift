@@ -63,16 +63,14 @@ struct SecureServerTests {
     func probe() async throws {
         try await folder.serve(["secureClientPort=0", "4lw.commands.whitelist=isro"] + authority.lines()) { server, _ in
             let (loop, source, answers) = (try ClientLoop.shared(), try authority.tls("alice").load(), Mailbox<Bool>())
-            // It has one second, which a busy machine may miss; a client then asks again too.
-            for _ in 0..<60 {
-                loop.submit {
-                    _ = Prober(
-                        loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", tls: source
-                    ) { if case .answered(let hasQuorum) = $0 { answers.put(hasQuorum) } else { answers.put(false) } }
-                }
-                if try await answers.next() { return }
+            loop.submit {
+                _ = Prober(
+                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", tls: source,
+                    timeoutMilliseconds: 600_000
+                ) { if case .answered(let hasQuorum) = $0 { answers.put(hasQuorum) } else { answers.put(false) } }
             }
-            Issue.record("the server never said that it has a quorum")
+            let hasQuorum = try await answers.next()
+            #expect(hasQuorum)
         }
     }
 

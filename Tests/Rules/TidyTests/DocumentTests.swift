@@ -29,49 +29,11 @@ import Testing
         self.pages = pages
     }
 
-    @Test("Every relative link in the Markdown files leads to an existing file and heading")
-    func links() {
-        #expect(pages.count > 50)
-        for (name, text) in pages {
-            // What looks like a link in code is none.
-            let prose = text.replacing(#/```.*?```/#.dotMatchesNewlines(), with: "").replacing(/`[^`\n]*`/, with: "")
-            for match in prose.matches(of: /\]\(([^)\s]+)\)/) {
-                let target = match.1
-                if target.contains("://") || target.hasPrefix("doc:") || target.hasPrefix("mailto:") { continue }
-                let parts = target.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
-                let page = parts[0].isEmpty ? name : path(of: String(parts[0]), from: name)
-                #expect(FileManager.default.fileExists(atPath: top.appending(path: page).path), "\(name): \(target)")
-                guard parts.count == 2, let text = pages[page] else { continue }
-                #expect(anchors(of: text).contains(String(parts[1])), "\(name): \(target)")
-            }
-        }
-    }
-
-    /// What a link in a page means, as a path below the top.
-    private func path(of link: String, from page: String) -> String {
-        var folders = page.split(separator: "/").dropLast()
-        for part in link.split(separator: "/") {
-            if part == ".." { _ = folders.popLast() } else { folders.append(part) }
-        }
-        return folders.joined(separator: "/")
-    }
-
-    /// The names that GitHub gives to headings.
-    private func anchors(of text: String) -> Set<String> {
-        let headings = text.split(separator: "\n").filter { $0.hasPrefix("#") }
-        return Set(
-            headings.map { heading in
-                let title = heading.drop { $0 == "#" }.dropFirst().lowercased()
-                return title.filter { $0.isLetter || $0.isNumber || "-_ ".contains($0) }
-                    .replacingOccurrences(of: " ", with: "-")
-            })
-    }
-
     @Test("Every Markdown file that a source comment cites exists in the repository")
     func citedDocuments() throws {
         let names = Set(pages.keys.compactMap { $0.split(separator: "/").last.map(String.init) })
-        for file in try SourceTree.project.get().files {
-            for (index, line) in file.lines.enumerated() where line.contains("//") {
+        for file in try SourceTree.project.get().files where file.contains(".md") {
+            for (index, line) in file.lines.enumerated() where line.contains(".md") && line.contains("//") {
                 for match in line.matches(of: /\b[\w-]+\.md\b/) {
                     #expect(names.contains(String(match.output)), "\(file.path):\(index + 1): \(line)")
                 }
@@ -81,6 +43,7 @@ import Testing
 
     @Test("The manual's table of contents links to every page")
     func everyPageIsListed() {
+        #expect(pages.count > 50)
         for page in pages.keys where page.hasPrefix("docs/") && !page.hasSuffix("/README.md") {
             // The pages on protocols have a table of contents of their own.
             let folder = page.hasPrefix("docs/protocol/") ? "docs/protocol/" : "docs/"

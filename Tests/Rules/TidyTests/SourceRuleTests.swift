@@ -20,22 +20,23 @@ import Testing
 
     @Test("The pure modules import only other pure modules")
     func pureRingImports() throws {
-        let allowed = Set(SourceTree.pureModules)
-        let importLine = try Regex(#"^\s*(?:@\w+(?:\([^)]*\))?\s+)*(?:\w+\s+)?import\s+(?:\w+\s+)?(\w+)"#)
-        for file in SourceTree.pureModules.flatMap(tree.module) {
-            for line in file.lines {
-                guard let match = line.firstMatch(of: importLine), let name = match.output[1].substring else {
-                    continue
-                }
-                #expect(allowed.contains(String(name)), "\(file.path): \(line)")
-            }
-        }
+        let allowed = SourceTree.pureModules.joined(separator: "|")
+        let impure = try SourcePattern(#"\bimport (?:[a-z]+ )?+(?!(\#(allowed))\b)\w"#)
+        for file in SourceTree.pureModules.flatMap(tree.module) { #expect(file.lines(matching: impure) == []) }
+    }
+
+    @Test("A search reports the lines that match, and skips comments unless it is asked to include them")
+    func searching() throws {
+        let file = SourceTree.File(path: "a.swift", text: "let é = 1  // Task {\n\n  Task {\n")
+        let pattern = try SourcePattern(#"Task \{$"#)
+        #expect(file.lines(matching: pattern) == ["a.swift:3: Task {"])
+        #expect(file.lines(matching: pattern, inComments: true).count == 2)
     }
 
     @Test("The pure modules use no clock, task, lock, print or system randomness")
     func pureRingCalls() throws {
-        let banned = try Regex(
-            #"ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|\bTask\s*[{(]|Task\.|\.random\(in: [^,]*\)$|"#
+        let banned = try SourcePattern(
+            #"ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|\bTask\s*[{(]|Task\.|\.random\(in: [^,\n]*\)$|"#
                 + #"DispatchQueue|\bMutex\b|\bprint\("#)
         for file in SourceTree.pureModules.flatMap(tree.module) {
             let found = file.lines(matching: banned)
@@ -46,16 +47,11 @@ import Testing
     /// Else it could not run in the simulator.
     @Test("The client and the recipes get time, randomness and background tasks only from their runtime")
     func runtimes() throws {
-        let banned = try Regex(
+        let banned = try SourcePattern(
             #"ContinuousClock\.now|SuspendingClock|SystemRandom|SystemClock|Task\.sleep|Task(\.detached)?\s*\{|DispatchQueue"#
         )
         let exempt = [
-            "Sources/Client/ConclaveClient/Runtime/",
-            // The moment as programs see it.
-            "Sources/Client/ConclaveClient/Session/ZooKeeperClient+Hold.swift",
-            // Without a client: a file, and what programs choose for themselves.
-            "Recipes/Configuration/ConfigurationBackup.swift", "Recipes/Naming/ServiceInstance.swift",
-            "Recipes/Naming/ServicePicker.swift",
+            "Sources/Client/ConclaveClient/Runtime/"
         ]
         let folders = ["Recipes/", "Sources/Client/ConclaveClient/", "Sources/Tool/ConclaveMirror/"]
         for file in tree.files
@@ -69,7 +65,7 @@ import Testing
 
     @Test("Recipes create deadlineExceeded errors only in the shared timeout helper")
     func timeouts() throws {
-        let making = try Regex(#"(\(|\? |^\s*)\.deadlineExceeded( :|,)"#)
+        let making = try SourcePattern(#"(\(|\? |^\s*)\.deadlineExceeded( :|,)"#)
         for file in tree.files where file.path.hasPrefix("Recipes/") && !file.path.hasSuffix("+Timeout.swift") {
             let found = file.lines(matching: making)
             #expect(found.isEmpty, "\(found.joined(separator: "\n"))")
@@ -78,7 +74,7 @@ import Testing
 
     @Test("Only the storage module and test code create a DurableReceipt")
     func receipts() throws {
-        let making = try Regex(#"DurableReceipt\("#)
+        let making = try SourcePattern(#"DurableReceipt\("#)
         for file in tree.files
         where !file.path.hasPrefix("Sources/Server/ConclaveStorage/") && !file.path.hasPrefix("Tests/") {
             let found = file.lines(matching: making)
@@ -89,7 +85,7 @@ import Testing
     /// Swift calls `é` and `e` with an accent equal, servers do not: nodes are told apart by their bytes.
     @Test("Modules that handle node names use no String as the key of a set or dictionary")
     func keys() throws {
-        let texts = try Regex(#"\bSet<String>|\[String\s*:|\bDictionary<String\b"#)
+        let texts = try SourcePattern(#"\bSet<String>|\[String\s*:|\bDictionary<String\b"#)
         let exempt = [
             // Assignments are JSON, and names that differ in their bytes only are refused.
             "Recipes/Partitioning/SharePlan.swift",
@@ -109,11 +105,11 @@ import Testing
 
     @Test("No test calls sleep, outside the exempt support files")
     func noSleeping() throws {
-        let sleeping = try Regex(#"Task\.sleep|usleep\(|Thread\.sleep|\bsleep\("#)
+        let sleeping = try SourcePattern(#"Task\.sleep|usleep\(|Thread\.sleep|(?<!\w\.)\bsleep\("#)
         // TestLanes ends tests that take too long; simulated time costs none.
         let exempt = [
             "Tests/Rules/TidyTests/", "Tests/Support/TestLanes/", "Tests/Simulation/RecipeSimulation/",
-            "Tests/Client/RecipesTestingTests/Calls/Line.swift",
+            "Tests/Client/RecipesTestingTests/Calls/Line.swift", "Tests/Support/VirtualTime/",
         ]
         for file in tree.files
         where file.path.hasPrefix("Tests/") && !exempt.contains(where: { file.path.hasPrefix($0) }) {
@@ -131,7 +127,7 @@ import Testing
         for file in tree.files
         where !file.path.hasPrefix("Tests/Rules/") && !file.path.hasSuffix("/Array+Backports.swift") {
             for feature in ["weak let ", "(addingCapacity:", "@inline(always)", "@specialized", "@export("] {
-                let isUsed = strstr(file.text, feature) != nil
+                let isUsed = file.contains(feature)
                 #expect(!isUsed, "\(file.path): \(feature) needs Swift 6.3")
             }
         }
@@ -139,11 +135,9 @@ import Testing
 
     @Test("No source file contains a marker of unfinished work")
     func noMarks() throws {
-        let marks = try Regex(#"\b(TODO|FIXME|XXX)\b"#)
+        let marks = try SourcePattern(#"\b(TODO|FIXME|XXX)\b"#)
         for file in tree.files where !file.path.hasPrefix("Tests/Rules/TidyTests/") {
-            for (index, line) in file.lines.enumerated() {
-                #expect(line.firstMatch(of: marks) == nil, "\(file.path):\(index + 1): \(line)")
-            }
+            #expect(file.lines(matching: marks, inComments: true) == [])
         }
     }
 }

@@ -20,15 +20,3 @@ extension SourceTree {
         "ConclaveArguments",
     ]
 }
-
-extension SourceTree.File {
-    /// Lines that contain one of the words outside of comments, as `path:line: text`.
-    func lines(matching pattern: Regex<AnyRegexOutput>) -> [String] {
-        lines.enumerated().compactMap { index, line in
-            let code = line.prefix(while: { _ in true })
-            let text = code.range(of: "//").map { code[..<$0.lowerBound] } ?? code
-            guard text.firstMatch(of: pattern) != nil else { return nil }
-            return "\(path):\(index + 1): \(line.trimmingCharacters(in: .whitespaces))"
-        }
-    }
-}

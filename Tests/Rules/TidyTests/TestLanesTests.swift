@@ -8,13 +8,12 @@ struct TestLanesTests {
     func tooLong() async throws {
         let test = try #require(Test.current)
         let testCase = try #require(Test.Case.current)
-        try await withKnownIssue {
+        let issues = try await recordedIssues {
             try await FewAtOnce(limit: .milliseconds(1)).provideScope(for: test, testCase: testCase) {
                 try? await ContinuousClock().sleep(for: .seconds(3_600))
             }
-        } matching: { issue in
-            issue.comments.contains { $0.rawValue.contains("has not ended") }
         }
+        #expect(issues.count == 1 && issues[0].contains("has not ended"))
     }
 
     @Test("The watchdog exits the process and names the test if a test ignores cancellation", .live)
@@ -27,8 +26,11 @@ struct TestLanesTests {
     }
 
     @Test("Waiting with until fails the test if the condition is still false at the poll limit", .live)
-    func pollLimit() async {
-        await withKnownIssue { try await until(pollLimit: 2) { false } }
+    func pollLimit() async throws {
+        let issues = try await recordedIssues {
+            await #expect(throws: ExpectationFailedError.self) { try await until(pollLimit: 2) { false } }
+        }
+        #expect(issues == ["the condition is still false after 2 polls"])
     }
 
     @Test("Cancellation ends a wait in until, Mailbox.next and awaitCallback", .live)
@@ -46,11 +48,10 @@ struct TestLanesTests {
     @Test("A test whose program is missing fails with the program's path, and does not run")
     func missingProgram() async throws {
         let (test, program) = (try #require(Test.current), BuiltProgram(named: "no-such-program"))
-        try await withKnownIssue {
+        let issues = try await recordedIssues {
             try await program.provideScope(for: test, testCase: nil) { Issue.record("the test has run") }
-        } matching: { issue in
-            issue.comments.contains { $0.rawValue.contains(program.path) }
         }
+        #expect(issues.count == 1 && issues[0].contains(program.path))
     }
 }
 

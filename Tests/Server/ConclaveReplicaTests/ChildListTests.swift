@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveTree
 import ConclaveWire
+import TestLanes
 import Testing
 
 @testable import ConclaveReplica
@@ -21,7 +22,7 @@ struct ChildListTests {
             _ = try server.perform(.create(parent), on: client)
             children[parent] = []
         }
-        for step in 0..<3_000 {
+        for step in 0..<effort(800, full: 3_000) {
             let parent = (["/a", "/b", "/c"] as [NodePath])[Int.random(in: 0..<3, using: &random)]
             let name = "n\(Int.random(in: 0..<60, using: &random))"
             let path = NodePath("\(parent)/\(name)")

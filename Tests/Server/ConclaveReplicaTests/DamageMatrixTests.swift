@@ -5,13 +5,13 @@ import TestLanes
 import Testing
 
 /// Three servers with four acknowledged entries each, every one of them whole or damaged: 4,096 states. In 2,401 of them each
-/// entry is whole somewhere. `CONCLAVE_DAMAGE_MATRIX=all` tries all states instead of every 29th.
+/// entry is whole somewhere. `CONCLAVE_DAMAGE_MATRIX=all` tries all states instead of a sample.
 ///
 /// Source: Alagappan et al., Protocol-Aware Recovery (FAST 2018).
 @Suite(.aside) struct DamageMatrixTests {
     @Test("Three servers with corrupt logs heal if every entry is intact on one of them, and otherwise do not serve")
     func matrix() throws {
-        let step = ProcessInfo.processInfo.environment["CONCLAVE_DAMAGE_MATRIX"] == "all" ? 1 : 29
+        let step = ProcessInfo.processInfo.environment["CONCLAVE_DAMAGE_MATRIX"] == "all" ? 1 : effort(229, full: 29)
         let whole = try ReplicaRing.written()
         let entries = Array(try whole.disk(1).entries().suffix(4))
         var (healed, waiting) = (0, 0)

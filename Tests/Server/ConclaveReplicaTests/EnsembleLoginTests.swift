@@ -69,7 +69,7 @@ struct EnsembleLoginTests {
 
     @Test(
         "Resume attempts without a login neither disturb a session's owner nor keep the session alive for ever",
-        .aside, arguments: UInt64(0)..<16)
+        .aside, arguments: effort([UInt64(3)], full: Array(0..<16)))
     func seeded(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var scene = try Scene(isRelayed: seed & 1 == 1, hasLocalSessions: seed & 2 == 2)

@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveTree
 import ConclaveWire
+import TestLanes
 import Testing
 
 @testable import ConclaveReplica
@@ -138,7 +139,7 @@ struct OversizedRequestTests {
 
     @Test(
         "No proposal exceeds the transaction size limit, for random requests near the size limits",
-        arguments: 0..<8 as Range<UInt64>)
+        arguments: UInt64(0)..<effort(2, full: 8))
     func proposed(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         var server = MachineHarness(options(3_000, extraBytes: seed.isMultiple(of: 2) ? nil : 0).withoutTurnBudget)

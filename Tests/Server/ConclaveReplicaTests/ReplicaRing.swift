@@ -232,22 +232,26 @@ struct ReplicaRing {
     /// Lets time pass, stopping wherever somebody wants to be woken.
     mutating func advance(milliseconds: Int64) {
         let end = now.advanced(byMilliseconds: milliseconds)
+        // A debug build copies much of a machine to read its deadline, so each deadline is read once in a round.
+        var deadlines = nodes.indices.map { nodes[$0].nextDeadline }
         while true {
-            let next = (nodes.map(\.nextDeadline) + slowReports.map(\.due)).min() ?? .distantFuture
+            let next = (deadlines + slowReports.map(\.due)).min() ?? .distantFuture
             now = max(now, min(next, end))
             while let place = slowReports.firstIndex(where: { $0.due <= now }) {
                 let (_, index, report) = slowReports.remove(at: place)
                 if let report { nodes[index].handle(.stored(report), at: moment) }
+                deadlines[index] = nodes[index].nextDeadline
             }
-            for index in nodes.indices where nodes[index].nextDeadline <= now {
-                let waited = processorWaits[nodes[index].options.myID, default: 0]
+            for index in nodes.indices where deadlines[index] <= now {
+                let waited = processorWaits[Self.id(index), default: 0]
                 nodes[index].sampleProcessorWait(now: now) { waited }
                 nodes[index].handle(.tick, at: moment)
             }
             settle()
             if now >= end { return }
+            deadlines = nodes.indices.map { nodes[$0].nextDeadline }
             // What is due again at once would never let time pass.
-            if next <= now, nodes.contains(where: { $0.nextDeadline <= now }) { now = now.advanced(byMilliseconds: 1) }
+            if next <= now, deadlines.contains(where: { $0 <= now }) { now = now.advanced(byMilliseconds: 1) }
         }
     }
 
@@ -263,6 +267,8 @@ struct ReplicaRing {
 
     private static func index(_ id: ServerID) -> Int { Int(id.rawValue) - 1 }
 
+    private static func id(_ index: Int) -> ServerID { ServerID(rawValue: Int64(index + 1)) }
+
     private mutating func settle() {
         while true {
             var isQuiet = true
@@ -270,8 +276,9 @@ struct ReplicaRing {
                 nodes[index].handle(.turn, at: moment)
                 var output = ReplicaOutput()
                 nodes[index].takeOutput(into: &output, endsTurn: true)
-                if !output.isEmpty { isQuiet = false }
-                for action in output.actions { perform(action, of: nodes[index].options.myID) }
+                if output.isEmpty { continue }
+                isQuiet = false
+                for action in output.actions { perform(action, of: Self.id(index)) }
                 for case .close(let id, let reason) in output.clients { closed[id] = reason }
                 for id in output.flushable {
                     nodes[index].flush(id) { bytes, _ in received[id, default: FrameDecoder()].append(bytes.span) }
@@ -340,7 +347,7 @@ struct ReplicaRing {
     }
 
     private mutating func store(_ order: StorageRequest, at index: Int) {
-        let id = nodes[index].options.myID
+        let id = Self.id(index)
         if order.isBackground, waitingBackgroundJobs != nil { return waitingBackgroundJobs!.append((order, index)) }
         guard waitingOrders[id] == nil else { return waitingOrders[id]!.append(order) }
         do {

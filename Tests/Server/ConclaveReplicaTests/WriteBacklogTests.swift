@@ -80,7 +80,7 @@ struct WriteBacklogTests {
     }
 
     @Test("The ping scanner finds each ping exactly once, however the input is split", arguments: 1...40)
-    func scanner(pieceBytes: Int) throws {
+    static func scanner(pieceBytes: Int) throws {
         var (writer, input, scanner) = (ByteWriter(), FrameDecoder(), PingScanner())
         for xid: Int32 in 1...5 {
             writer.writeRequestFrame(xid: xid, .create("/a"))

@@ -152,7 +152,7 @@ import Testing
             let client = try RawClient.connected(port: server.port)
             try client.create("/round\(round)")
             var sent: [Int32] = []
-            for index in 0..<2000 {
+            for index in 0..<effort(600, full: 2_000) {
                 let create = CreateRequest(
                     operation: .create2, path: "/round\(round)/n\(index)", data: [1], acl: .open, flags: 0,
                     timeToLiveMilliseconds: 0)

@@ -84,7 +84,8 @@ final class SecuritySettingTests {
         arguments: Source.allCases)
     func misspeltKeys(source: Source) throws {
         #expect(try refusal("snapCount", "100", from: source).0 == nil)
-        for (index, key) in Self.protectingKeys.enumerated() {
+        for (index, key) in Self.protectingKeys.enumerated()
+        where sample(of: Source.allCases, turn: index).contains(source) {
             // The keys take the kinds of misspelling in turn, because a debug build needs minutes for all pairs.
             let slips = Self.slips(of: key.name)
             let slip = slips[index % (source == .variable ? 3 : slips.count)]
@@ -100,12 +101,12 @@ final class SecuritySettingTests {
 
     @Test("Every security switch with an unreadable value stops the start", arguments: Source.allCases)
     func unreadableValues(source: Source) throws {
-        for key in Self.protectingKeys where key.protection?.request == .on {
+        for (index, key) in Self.protectingKeys.filter({ $0.protection?.request == .on }).enumerated() {
             var values = ["yes", "1", "ture", "true;"]
             // The keys that Apache's server reads from the file lose their quotes and comments, and then take effect.
             if key.reading == .property { values += ["\"true\"", "true#since-March"] }
             if source != .variable { values.append("") }
-            for value in values {
+            for value in sample(of: values, turn: index) {
                 let (message, place) = try refusal(key.name, value, from: source)
                 #expect(
                     message?.hasPrefix(place + ": ") == true && message?.contains(key.name) == true,

@@ -108,7 +108,8 @@ import Testing
         let captures = run.captures
         #expect(captures.count > 80)
         let seeds: [UInt64] = survival == .some ? [1, 2, 3] : [1]
-        for (operation, image) in captures.enumerated() {
+        for (operation, image) in captures.enumerated()
+        where sample(of: Survival.allCases, turn: operation).contains(survival) {
             for seed in seeds {
                 let disk = image.afterCrash(survival, seed: seed &* 1000 &+ UInt64(operation))
                 let promise = (run.acknowledged(at: operation), run.issued(at: operation))

@@ -68,7 +68,7 @@ import Testing
         "A crash during truncation leaves a gapless history, and the truncation can be repeated",
         arguments: Survival.allCases)
     func crashes(_ survival: Survival) throws {
-        for last in [Int64(7), 10, 15, 20, 27] {
+        for last in effort([Int64(7), 20], full: [7, 10, 15, 20, 27]) {
             var disk = try History.threeFiles()
             disk.capturesCrashes = true
             var (store, _, _) = try History.recover(disk)

@@ -205,7 +205,7 @@ package struct RecipeJournal: Sendable {
     /// Attempts that were cancelled or ran out of time.
     var withdrawn = 0
     /// The present session; `.none` if there is none.
-    var session = SessionID.none
+    package internal(set) var session = SessionID.none
     /// How often an `EnsembleClient` has replaced a lost session.
     var replacedSessions = 0
     /// Identifies the current follower of recipes: the session, or one value for all sessions of an `EnsembleClient`.

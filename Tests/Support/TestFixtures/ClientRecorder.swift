@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import TestLanes
+import Testing
 
 /// Records everything that a client tells its instruments.
 package final class ClientRecorder: ClientInstruments {
@@ -47,5 +48,7 @@ package final class ClientRecorder: ClientInstruments {
     /// Client options that install this recorder.
     package var options: ZooKeeperClient.Options { .init(instruments: self) }
 
-    package func until(_ kind: ClientEvent.Kind) async { await events.until { $0.contains { $0.kind == kind } } }
+    package func until(_ kind: ClientEvent.Kind, sourceLocation: SourceLocation = #_sourceLocation) async {
+        await events.until(sourceLocation: sourceLocation) { $0.contains { $0.kind == kind } }
+    }
 }

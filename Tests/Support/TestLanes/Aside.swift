@@ -1,4 +1,3 @@
-import ConclaveLibC
 import Foundation
 package import Testing
 
@@ -38,8 +37,7 @@ private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
 
     private init() {
         for _ in 0..<2 {
-            let thread = Thread { [self] in
-                Self.giveWay()
+            Thread.startComputing { [self] in
                 while true {
                     condition.lock()
                     while waiting.isEmpty { condition.wait() }
@@ -48,9 +46,6 @@ private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
                     job.runSynchronously(on: asUnownedTaskExecutor())
                 }
             }
-            thread.qualityOfService = .utility
-            thread.stackSize = 8 << 20
-            thread.start()
         }
     }
 
@@ -60,15 +55,5 @@ private final class ComputingThreads: TaskExecutor, @unchecked Sendable {
         waiting.append(job)
         condition.signal()
         condition.unlock()
-    }
-
-    /// Lowers the priority of the calling thread with setpriority(2), which acts per thread on Linux. On Darwin the
-    /// thread's quality of service has the same effect.
-    private static func giveWay() {
-        #if os(Linux)
-        // Beside a busy process, a thread gets a quarter of a processor at this value, but only a seventieth at 19.
-        // A refusal costs nothing but time.
-        _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 5)
-        #endif
     }
 }

@@ -8,6 +8,19 @@ package import Testing
 package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     /// How long a cancelled test may take to end.
     private static let cancellationGrace = Duration.seconds(60)
+    private static let turnstile: Turnstile = {
+        #if canImport(Darwin)
+        // A shell on macOS allows 256 descriptors, which is too few for this many tests at once.
+        var limits = rlimit()
+        if getrlimit(RLIMIT_NOFILE, &limits) == 0 {
+            limits.rlim_cur = max(limits.rlim_cur, min(limits.rlim_max, rlim_t(OPEN_MAX)))
+            setrlimit(RLIMIT_NOFILE, &limits)
+        }
+        #endif
+        return Turnstile(places: 12)
+    }()
+    /// A test can get this trait twice. It would deadlock if it waited for a second place while it holds the first.
+    @TaskLocal private static var hasPlace = false
 
     package let isRecursive = true
     let limit: Duration
@@ -17,8 +30,9 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     package func provideScope(
         for test: Test, testCase: Test.Case?, performing function: @concurrent @Sendable () async throws -> Void
     ) async throws {
-        guard testCase != nil else { return try await function() }
-        await Turnstile.shared.enter()
+        guard testCase != nil, !Self.hasPlace else { return try await function() }
+        ProductLog.takeWarnings()
+        await Self.turnstile.enter()
         // The first tests get their places while thousands of others still wait to start, which takes minutes on a slow
         // machine. Yielding lets those start first, so that their time does not count towards this test's limit.
         await Task.yield()
@@ -26,9 +40,11 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
         // the watchdog less patient.
         let patience = max(limit, Self.live.limit) + Self.cancellationGrace
         let failure = await withWatchdog(for: "\(test.id)", limit: patience) {
-            await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
+            await Self.$hasPlace.withValue(true) {
+                await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
+            }
         }
-        await Turnstile.shared.leave()
+        await Self.turnstile.leave()
         if let failure { throw failure }
     }
 
@@ -71,36 +87,4 @@ extension Trait where Self == FewAtOnce {
     /// For tests with real servers, sockets or processes. They run a few at a time, and each fails three minutes after
     /// its own start.
     package static var live: FewAtOnce { FewAtOnce(limit: .seconds(180)) }
-}
-
-/// A semaphore that admits a limited number of tasks at once, in the order of their arrival.
-private actor Turnstile {
-    static let shared = Turnstile(places: 12)
-
-    private var free: Int
-    private var waiting: [CheckedContinuation<Void, Never>] = []
-
-    init(places: Int) {
-        free = places
-        #if canImport(Darwin)
-        // A shell on macOS allows 256 descriptors, which is too few for this many tests at once.
-        var limits = rlimit()
-        guard getrlimit(RLIMIT_NOFILE, &limits) == 0 else { return }
-        limits.rlim_cur = max(limits.rlim_cur, min(limits.rlim_max, rlim_t(OPEN_MAX)))
-        setrlimit(RLIMIT_NOFILE, &limits)
-        #endif
-    }
-
-    func enter() async {
-        guard free == 0 else {
-            free -= 1
-            return
-        }
-        await withCheckedContinuation { waiting.append($0) }
-    }
-
-    /// Frees a place, which goes to the first waiting task.
-    func leave() {
-        if waiting.isEmpty { free += 1 } else { waiting.removeFirst().resume() }
-    }
 }

@@ -1,4 +1,5 @@
 import Synchronization
+package import Testing
 
 /// Collects values, in order, that concurrent code reports to a test.
 package final class Heard<Value: Sendable>: Sendable {
@@ -22,10 +23,12 @@ package final class Heard<Value: Sendable>: Sendable {
     }
 
     /// Returns once the collected values satisfy `isEnough`, or when the task is cancelled.
-    package func until(_ isEnough: ([Value]) -> Bool) async {
+    package func until(sourceLocation: SourceLocation = #_sourceLocation, _ isEnough: ([Value]) -> Bool) async {
         let (changes, waiter) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
         state.withLock { $0.waiters.append(waiter) }
         if isEnough(values) { return }
-        for await _ in changes where isEnough(values) { return }
+        await waiting(for: "values", at: sourceLocation) {
+            for await _ in changes where isEnough(values) { return }
+        }
     }
 }

@@ -1,3 +1,5 @@
+package import Testing
+
 /// Hands values from any thread to a test, in order. Each value is received once.
 package final class Mailbox<Value: Sendable>: Sendable {
     private let channel = AsyncStream<Value>.makeStream()
@@ -9,9 +11,11 @@ package final class Mailbox<Value: Sendable>: Sendable {
     /// Waits for the next value.
     ///
     /// - Throws: `CancellationError` if the task is cancelled. The mailbox accepts no more values after that.
-    package func next() async throws -> Value {
-        for await value in channel.stream { return value }
-        throw CancellationError()
+    package func next(sourceLocation: SourceLocation = #_sourceLocation) async throws -> Value {
+        try await waiting(for: "a value", at: sourceLocation) {
+            for await value in channel.stream { return value }
+            throw CancellationError()
+        }
     }
 }
 

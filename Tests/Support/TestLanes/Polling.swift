@@ -8,7 +8,9 @@ package import Testing
 package func until(
     pollLimit: Int = 30_000, sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool
 ) async throws {
-    let cameTrue = try await comesTrue(polls: pollLimit, every: .milliseconds(2), condition)
+    let cameTrue = try await waiting(for: "a condition", at: sourceLocation) {
+        try await comesTrue(polls: pollLimit, every: .milliseconds(2), condition)
+    }
     try #require(cameTrue, "the condition is still false after \(pollLimit) polls", sourceLocation: sourceLocation)
 }
 
@@ -18,7 +20,7 @@ package func comesTrue(
 ) async throws -> Bool {
     for _ in 0..<polls {
         if try await condition() { return true }
-        try await ContinuousClock().sleep(for: interval)
+        try await TestClock.sleep(for: interval)
     }
     return try await condition()
 }

@@ -1,5 +1,6 @@
 import ConclaveTransport
 import TestLanes
+import Testing
 
 package enum ConnectionEvent: Equatable, Sendable {
     case received(Int)

@@ -196,7 +196,7 @@ private final class HeldLocks: Sendable {
 
 extension ServerConfiguration {
     /// The options for the server's state machine.
-    var serverOptions: ServerOptions {
+    package var serverOptions: ServerOptions {
         var options = ServerOptions()
         options.tickMilliseconds = Int64(tickTimeMilliseconds)
         options.minimumSessionTimeoutMilliseconds = Int64(sessionTimeoutMilliseconds.lowerBound)

@@ -131,9 +131,10 @@ struct QuorumPacketTests {
         }
         let packet = QuorumPacket(.request, data: [1, 2, 3], identities: identities)
         var decoder = QuorumPacketDecoder()
-        for piece in stride(from: 0, to: packet.bytes.count, by: 1_000) {
+        let bytes = packet.bytes
+        for piece in stride(from: 0, to: bytes.count, by: 1_000) {
             #expect(try decoder.next() == nil)
-            decoder.feed(Array(packet.bytes[piece..<min(piece + 1_000, packet.bytes.count)]))
+            decoder.feed(Array(bytes[piece...].prefix(1_000)))
         }
         #expect(try decoder.next() == packet)
         decoder.feed(packet.bytes)

@@ -27,7 +27,7 @@ struct CallTableTests {
                 #expect(row.conduct.outage.errors.isEmpty, "\(row.title) must wait for as long as it is asked to")
             }
         }
-        print(try Self.counts())
+        if ProcessInfo.processInfo.environment["CALLS"] != nil { print(try Self.counts()) }
     }
 
     private static func counts() throws -> String {

@@ -3,6 +3,7 @@ import ConclaveCore
 import Foundation
 import Synchronization
 import TestLanes
+import Testing
 
 /// The plays that judge what a call says when something is wrong.
 extension Script {

@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 import TestLanes
+import Testing
 
 /// The plays that put the call of one row into one situation.
 struct Script {

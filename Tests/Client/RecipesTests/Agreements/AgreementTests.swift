@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Agreements", .onServer, .live)
+@Suite("Agreements", .virtual)
 struct AgreementTests {
     /// Notes its steps.
     private struct Party: AgreementParticipant {
@@ -29,7 +29,7 @@ struct AgreementTests {
         func serve(as name: String, _ client: ZooKeeperClient, _ path: String, concurrency: Int = 64) -> Task<
             Void, any Error
         > {
-            Task {
+            startTask {
                 try await Agreement<String>(client, at: path).participate(
                     as: name, self, concurrency: concurrency, retries: .init(firstPause: .milliseconds(1)))
             }
@@ -39,7 +39,9 @@ struct AgreementTests {
     private static let long = Duration.seconds(600)
     private static let all = ["can", "prepare", "commit x"]
 
-    @Test("All participants commit although one commit fails at first, and a repeated proposal runs no step again")
+    @Test(
+        "All participants commit although one commit fails at first, and a repeated proposal runs no step again",
+        .alsoOnSockets)
     func commit() async throws {
         try await Live.run { live in
             let once = OneShot<Void>()
@@ -98,7 +100,7 @@ struct AgreementTests {
     func forget() async throws {
         try await Live.run { live in
             let side = Agreement<String>(try await live.connect(), at: live.path)
-            let proposal = Task { try await side.propose("x", id: "1", to: ["typo"], timeout: Self.long) }
+            let proposal = startTask { try await side.propose("x", id: "1", to: ["typo"], timeout: Self.long) }
             try await until { try await side.status(of: "1") != nil }
             await #expect(throws: ZooKeeperError(.notEmpty, path: live.path + "/changes/1")) {
                 try await side.forget("1")
@@ -121,7 +123,7 @@ struct AgreementTests {
                 if hung.fire(()) { try await OneShot<Void>().wait() }
             }
             let side = Agreement<String>(try await live.connect(), at: live.path)
-            Task {
+            startTask {
                 try await side.participate(as: "a", party, identity: "host-7", timeLimit: .seconds(1), concurrency: 1)
             }
             let first = try await side.propose("x", id: "1", to: ["a"], timeout: Self.long)
@@ -193,7 +195,7 @@ struct AgreementTests {
                 a.serve(as: "a", steady, path)
                 let trigger = StepTrigger(at: step) { await doomed.close() }
                 let first = await trigger.observe { b.serve(as: "b", doomed, path) }
-                Task { if case .failure = await first.result { b.serve(as: "b", steady, path) } }
+                startTask { if case .failure = await first.result { b.serve(as: "b", steady, path) } }
                 let decision = try await side.propose("x", id: "1", to: ["a", "b"], timeout: Self.long)
                 try await side.waitUntilCarriedOut("1")
                 let end = decision == .committed ? "commit x" : "abort"

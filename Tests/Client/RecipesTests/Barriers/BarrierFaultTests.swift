@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Injects a fault at each suspension point of a barrier call in turn.
-@Suite("Barriers under cancellation, lost connections and expired sessions", .onServer, .live)
+@Suite("Barriers under cancellation, lost connections and expired sessions", .virtual)
 struct BarrierFaultTests {
     enum Form: CaseIterable, Sendable { case double, doubleBreaking, count, countBreaking, latch, gate }
 
@@ -38,7 +38,7 @@ struct BarrierFaultTests {
         LostConnectionTests.Fault.allCases)
     func lostConnection(_ form: Form, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let other = try await live.connect()
             for step in 1... {
@@ -65,7 +65,7 @@ struct BarrierFaultTests {
             for lose in [relay.drop, relay.loseNextAnswer] {
                 try await gate.close()
                 let armed = OneShot<Void>()
-                let passing = Task {
+                let passing = startTask {
                     try await ClientStep.$observer.withValue({ step in
                         if step.hasPrefix("answer exists") { armed.fire(()) }
                     }) { try await Gate(client, at: live.path).pass() }
@@ -92,7 +92,7 @@ struct BarrierFaultTests {
                     try? await task.wait().cancel()
                     reached.fire(())
                 }
-                let attempt = Task { try await trigger.observe { try await Self.pass(form, client, path) } }
+                let attempt = startTask { try await trigger.observe { try await Self.pass(form, client, path) } }
                 task.fire(attempt)
                 // Nobody else comes, so it can only be cancelled; one that waits before this step is told from outside.
                 try await client.waitForMembers(1, of: path, unless: reached)
@@ -111,7 +111,7 @@ struct BarrierFaultTests {
             let (client, other) = (try await live.connect(), try await live.connect())
             for step in 1...16 {
                 let path = live.path + "/b/\(step)"
-                let staying = (0..<2).map { _ in Task { try await Self.pass(form, other, path, of: 4) } }
+                let staying = (0..<2).map { _ in startTask { try await Self.pass(form, other, path, of: 4) } }
                 try await other.waitForMembers(2, of: path)
                 let task = OneShot<Task<Void, any Error>>()
                 let reached = OneShot<Void>()
@@ -119,7 +119,7 @@ struct BarrierFaultTests {
                     try? await task.wait().cancel()
                     reached.fire(())
                 }
-                let leaving = Task { try await trigger.observe { try await Self.pass(form, client, path, of: 4) } }
+                let leaving = startTask { try await trigger.observe { try await Self.pass(form, client, path, of: 4) } }
                 task.fire(leaving)
                 try await client.waitForMembers(3, of: path, unless: reached)
                 leaving.cancel()
@@ -143,7 +143,7 @@ struct BarrierFaultTests {
     func unseen(_ form: Form) async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            let waiting = Task { try await Self.pass(form, client, live.path) }
+            let waiting = startTask { try await Self.pass(form, client, live.path) }
             try await client.waitForMembers(1, of: live.path)
             let member = live.path + "/0-x"
             try await client.transaction([.create(member, [], mode: .ephemeral), .delete(member)])
@@ -163,7 +163,7 @@ struct BarrierFaultTests {
                 let staying = try await second
                 let task = OneShot<Task<Void, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let leaving = Task {
+                let leaving = startTask {
                     do {
                         try await trigger.observe { try await member.leave() }
                     } catch let error as ZooKeeperError where error.code == .cancelled {
@@ -191,7 +191,7 @@ struct BarrierFaultTests {
                 let trigger = StepTrigger(at: step) {
                     do { try await Live.expire(client) } catch { Issue.record(error) }
                 }
-                let staying = Task { try await Self.pass(form, other, path) }
+                let staying = startTask { try await Self.pass(form, other, path) }
                 do {
                     try await trigger.observe { try await Self.pass(form, client, path) }
                 } catch let error as ZooKeeperError {
@@ -199,7 +199,7 @@ struct BarrierFaultTests {
                     #expect(trigger.hasFired)
                 }
                 // Where the other still waits, somebody comes in the place of the dead.
-                let coming = Task { try await Self.pass(form, third, path) }
+                let coming = startTask { try await Self.pass(form, third, path) }
                 do {
                     try await staying.value
                 } catch let error as ZooKeeperError where form == .doubleBreaking || form == .countBreaking {

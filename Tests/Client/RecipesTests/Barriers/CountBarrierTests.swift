@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Count barriers", .onServer, .live)
+@Suite("Count barriers", .virtual)
 struct CountBarrierTests {
     @Test(
-        "A count barrier opens in every round when its count is reached, and refuses a different count",
+        "A count barrier opens in every round when its count is reached, and refuses a different count", .alsoOnSockets,
         arguments: [false, true])
     func countBarrier(_ breaks: Bool) async throws {
         try await Live.run { live in
@@ -47,16 +47,16 @@ struct CountBarrierTests {
         try await Live.run { live in
             let client = try await live.connect()
             let barrier = CountBarrier(client, at: live.path, count: 3, breaks: true)
-            let waiting = Task { try await barrier.pass() }
+            let waiting = startTask { try await barrier.pass() }
             try await client.waitForMembers(1, of: live.path)
-            let leaving = Task { try await barrier.pass() }
+            let leaving = startTask { try await barrier.pass() }
             try await client.waitForMembers(2, of: live.path)
             #expect(try await barrier.waiting() ?? (0, 0) == (2, 3))
             leaving.cancel()
             await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await leaving.value }
             await #expect(throws: ZooKeeperError(.barrierBroken, path: live.path)) { try await waiting.value }
             await barrier.waitUntilClean()
-            let next = (0..<3).map { _ in Task { try await barrier.pass() } }
+            let next = (0..<3).map { _ in startTask { try await barrier.pass() } }
             for task in next { #expect(try await task.value == 1) }
             #expect(try await client.data(at: live.path).bytes == Array("3\nbroken 0".utf8))
         }

@@ -1,20 +1,20 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Count-down latches", .onServer, .live)
+@Suite("Count-down latches", .virtual)
 struct CountDownLatchTests {
-    @Test("A latch opens at zero and stays open, and a repeated count-down under one name counts once")
+    @Test("A latch opens at zero and stays open, and a repeated count-down under one name counts once", .alsoOnSockets)
     func latch() async throws {
         try await Live.run { live in
             let client = try await live.connect()
             let latch = CountDownLatch(client, at: live.path + "/l/loaded", count: 3)
             #expect(try await latch.remaining() == 3)
-            let waiting = (0..<4).map { _ in Task { try await latch.wait() } }
+            let waiting = (0..<4).map { _ in startTask { try await latch.wait() } }
             #expect(try await latch.countDown(as: "one") == 2)
             #expect(try await latch.countDown(as: "one") == 2)
             #expect(try await latch.countDown() == 1)

@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// A failed round of a double barrier must not affect the next round.
-@Suite("Rounds of a double barrier", .onServer, .live)
+@Suite("Rounds of a double barrier", .virtual)
 struct DoubleBarrierRoundTests {
     enum Failure: CaseIterable, Sendable { case bodiesThrow, sessionEnds, leftByOtherLibrary }
 
@@ -22,13 +22,14 @@ struct DoubleBarrierRoundTests {
             let old = DoubleBarrier(first, at: live.path, count: 3, breaks: breaks)
             switch failure {
             case .bodiesThrow:
-                let tasks = (0..<3).map { _ in Task { try await old.together { throw InvalidQueueItem("failed") } } }
+                let tasks = (0..<3).map { _ in startTask { try await old.together { throw InvalidQueueItem("failed") } }
+                }
                 for task in tasks { await #expect(throws: InvalidQueueItem.self) { try await task.value } }
                 await old.waitUntilClean()
                 // Other libraries would believe it.
                 #expect(try await live.names(with: first) == [])
             case .sessionEnds:
-                let tasks = (0..<3).map { _ in Task { try await old.enter() } }
+                let tasks = (0..<3).map { _ in startTask { try await old.enter() } }
                 for task in tasks { _ = try await task.value }
                 await first.close()
                 withExtendedLifetime(tasks) {}
@@ -42,7 +43,7 @@ struct DoubleBarrierRoundTests {
             await barrier.waitUntilClean()
             // Again, with all at once: its removal must not look like the loss of a member.
             try await client.ensurePath(live.path + "/ready")
-            let tasks = (0..<3).map { _ in Task { try await barrier.together { try await barrier.members() } } }
+            let tasks = (0..<3).map { _ in startTask { try await barrier.together { try await barrier.members() } } }
             var seen: [Int] = []
             for task in tasks { seen.append(try await task.value) }
             #expect(seen.max() == 3)

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Double barriers", .onServer, .live)
+@Suite("Double barriers", .virtual)
 struct DoubleBarrierTests {
     @Test("Ending a double barrier's round increments the version of an empty node, and leaves other data untouched")
     func roundsAreCounted() async throws {
@@ -26,7 +26,7 @@ struct DoubleBarrierTests {
     }
 
     @Test(
-        "Members enter and leave a double barrier together, for several rounds at the same path",
+        "Members enter and leave a double barrier together, for several rounds at the same path", .alsoOnSockets,
         arguments: [false, true])
     func doubleBarrier(_ breaks: Bool) async throws {
         try await Live.run { live in
@@ -62,9 +62,9 @@ struct DoubleBarrierTests {
             for (number, breaks) in [true, false].enumerated() {
                 let path = live.path + "/\(number)"
                 let barrier = DoubleBarrier(client, at: path, count: 4, breaks: breaks)
-                let waiting = (0..<2).map { _ in Task { try await barrier.enter() } }
+                let waiting = (0..<2).map { _ in startTask { try await barrier.enter() } }
                 let dying = try await live.connect()
-                let dead = Task { try await DoubleBarrier(dying, at: path, count: 4, breaks: breaks).enter() }
+                let dead = startTask { try await DoubleBarrier(dying, at: path, count: 4, breaks: breaks).enter() }
                 try await client.waitForMembers(3, of: path)
                 await dying.close()
                 await #expect(throws: ZooKeeperError.self) { try await dead.value }
@@ -76,7 +76,7 @@ struct DoubleBarrierTests {
                     try await barrier.reset()
                     await barrier.waitUntilClean()
                 } else {
-                    let more = (0..<2).map { _ in Task { try await barrier.enter() } }
+                    let more = (0..<2).map { _ in startTask { try await barrier.enter() } }
                     for task in waiting + more { try await task.value.withdraw() }
                 }
                 await barrier.waitUntilClean()
@@ -91,7 +91,7 @@ struct DoubleBarrierTests {
             let barrier = DoubleBarrier(client, at: live.path, count: 3)
             let running = Shared(0)
             let start = { (number: Int) in
-                Task {
+                startTask {
                     try await barrier.together {
                         running.change { $0 += 1 }
                         if number == 1 { throw InvalidQueueItem("of no use") }

@@ -1,14 +1,16 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Gates", .onServer, .live)
+@Suite("Gates", .virtual)
 struct GateTests {
-    @Test("A gate blocks callers until it is opened, or until the session that closed it temporarily ends")
+    @Test(
+        "A gate blocks callers until it is opened, or until the session that closed it temporarily ends", .alsoOnSockets
+    )
     func gate() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -20,7 +22,7 @@ struct GateTests {
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path + "/gates/a")) {
                 try await gate.pass(timeout: .milliseconds(20))
             }
-            let passing = (0..<5).map { _ in Task { try await gate.pass() } }
+            let passing = (0..<5).map { _ in startTask { try await gate.pass() } }
             try await gate.open()
             for task in passing { try await task.value }
             try await gate.open()

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Caches", .onServer, .live)
+@Suite("Caches", .virtual)
 struct CacheTests {
     static func text(_ node: CachedNode?) -> String? { node.map { String(decoding: $0.bytes, as: UTF8.self) } }
 
@@ -20,7 +20,7 @@ struct CacheTests {
         Issue.record("the changes have ended")
     }
 
-    @Test("A node cache follows its node through creation, change, deletion and recreation")
+    @Test("A node cache follows its node through creation, change, deletion and recreation", .alsoOnSockets)
     func node() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -50,7 +50,7 @@ struct CacheTests {
 
     struct Missed: Error {}
 
-    @Test("A children cache holds the children and their values, but not the parent or deeper nodes")
+    @Test("A children cache holds the children and their values, but not the parent or deeper nodes", .alsoOnSockets)
     func children() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -124,16 +124,18 @@ struct CacheTests {
         await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/c")) {
             try await core.waitUntilFilled(timeout: .milliseconds(1))
         }
-        let waiting = Task { try await core.waitUntilFilled(timeout: nil) }
+        let waiting = startTask { try await core.waitUntilFilled(timeout: nil) }
         waiting.cancel()
         await #expect(throws: ZooKeeperError(.cancelled, path: "/c")) { try await waiting.value }
         #expect(core.status == .filling)
-        let ended = Task { try await core.waitUntilFilled(timeout: nil) }
+        let ended = startTask { try await core.waitUntilFilled(timeout: nil) }
         core.apply([.status(.ended(ZooKeeperError(.sessionExpired, path: "/c")))])
         await #expect(throws: ZooKeeperError(.sessionExpired, path: "/c")) { try await ended.value }
     }
 
-    @Test("Every kind of cache converges on the server's tree after random writes and dropped connections")
+    @Test(
+        "Every kind of cache converges on the server's tree after random writes and dropped connections", .alsoOnSockets
+    )
     func churn() async throws {
         try await Live.run { live in
             let writer = try await live.connect()
@@ -149,7 +151,7 @@ struct CacheTests {
             let root = NodeCache(third, at: live.path)
             try await whole.ready(timeout: .seconds(60))
             var random = SplitMix(seed: 42)
-            for round in 0..<400 {
+            for round in 0..<effort(130, full: 400) {
                 var path = live.path
                 for _ in 0..<Int.random(in: 0...3, using: &random) {
                     path += "/" + ["a", "b", "c"][Int.random(in: 0..<3, using: &random)]
@@ -187,7 +189,7 @@ struct CacheTests {
     func failedListing() async throws {
         try await Live.run { live in
             let (writer, refuser) = (try await live.connect(), Refuser(with: .throttled))
-            let relay = try LostConnectionTests.relay(refuser: refuser)
+            let relay = try Relay(refuser: refuser)
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
             try await writer.ensurePath(live.path)
@@ -235,7 +237,7 @@ struct CacheTests {
             let cache = SubtreeCache(client, at: live.path)
             var changes = cache.changes.makeAsyncIterator()
             try await Self.skip(&changes) { $0 == .status(.current) }
-            let before = ContinuousClock.now
+            let before = TestClock.now
             relay.stop()
             guard case .status(.stale(let since))? = try await changes.next() else { throw Missed() }
             #expect(since >= before)

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Command channels", .onServer, .live)
+@Suite("Command channels", .virtual)
 struct CommandChannelTests {
     /// A client that notes what it is given.
     static func start(
@@ -15,7 +15,7 @@ struct CommandChannelTests {
         from start: CommandChannel.Start = .oldest
     ) -> Task<Void, any Error> {
         let channel = CommandChannel(client, at: path)
-        return Task {
+        return startTask {
             try await channel.run(as: name, startingAt: start) { command in
                 done.change { $0.append(command.text) }
                 return CommandOutcome("\(name) did \(command.text)")
@@ -34,7 +34,9 @@ struct CommandChannelTests {
         return try #require(last)
     }
 
-    @Test("Every client runs every command in order, and the status shows which clients have yet to acknowledge")
+    @Test(
+        "Every client runs every command in order, and the status shows which clients have yet to acknowledge",
+        .alsoOnSockets)
     func life() async throws {
         try await Live.run { live in
             let console = CommandChannel(try await live.connect(), at: live.path)
@@ -76,7 +78,7 @@ struct CommandChannelTests {
             try await channel.publish("write")
             struct Problem: Error, CustomStringConvertible { let description = "no luck" }
             let path = live.path
-            let run = Task {
+            let run = startTask {
                 try await channel.run(as: "a", startingAt: .oldest) { command in
                     guard command.text == "write" else { throw Problem() }
                     return CommandOutcome("written", operations: [.create(path + "/effect", [1])])
@@ -102,7 +104,7 @@ struct CommandChannelTests {
             try await console.publish("x")
             let client = try await live.connect()
             let begun = OneShot<Void>()
-            let dying = Task {
+            let dying = startTask {
                 try await CommandChannel(client, at: live.path).run(as: "a", startingAt: .oldest) { command in
                     #expect(!command.isRepeated)
                     begun.fire(())
@@ -118,7 +120,7 @@ struct CommandChannelTests {
             await #expect(throws: ZooKeeperError.self) { try await dying.value }
             let task = OneShot<Task<Void, any Error>>()
             let next = try await live.connect()
-            let last = Task {
+            let last = startTask {
                 try await CommandChannel(next, at: live.path).run(as: "a") { command in
                     #expect(command.isRepeated && command.text == "x")
                     try await task.wait().cancel()
@@ -198,7 +200,7 @@ struct CommandChannelTests {
     @Test("A client runs each command exactly once when a reply is lost at any step")
     func lostConnections() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let console = CommandChannel(try await live.connect(), at: live.path)
             let done = Shared<[String]>([])
@@ -239,7 +241,7 @@ struct CommandChannelTests {
                 let channel = CommandChannel(client, at: live.path)
                 let task = OneShot<Task<Void, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { _ = try await channel.publish("q\(step)") }
                         return
@@ -277,7 +279,7 @@ struct CommandChannelTests {
             _ = await run.result
             try await channel.publish("new")
             let missed = Shared<[Int]>([])
-            let late = Task {
+            let late = startTask {
                 try await CommandChannel(client, at: live.path).run(as: "late", startingAt: .oldest) { command in
                     missed.change { $0.append(command.missed) }
                     return CommandOutcome()

@@ -3,10 +3,11 @@ import ConclaveCore
 import RecipeLayouts
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Command channels at the end of their sequence numbers", .live)
+@Suite("Command channels at the end of their sequence numbers", .virtual)
 struct CommandExhaustionTests {
     private static let last = QueueItemName.lastSequence
 
@@ -26,7 +27,7 @@ struct CommandExhaustionTests {
             try await follower.enrol(startingAt: .oldest)
             let (command, node) = try await follower.next()
             try await follower.acknowledge(command.number, at: node, with: CommandOutcome())
-            let running = Task { try await channel.run(as: "a") { _ in CommandOutcome() } }
+            let running = startTask { try await channel.run(as: "a") { _ in CommandOutcome() } }
             try await until { try await channel.clients().first?.isOnline == true }
             // Many more round trips than it takes to begin a command.
             for _ in 0..<50 { try await client.sync() }

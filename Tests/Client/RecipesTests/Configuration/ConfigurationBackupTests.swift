@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Backup files of configurations", .onServer, .live)
+@Suite("Backup files of configurations", .virtual)
 struct ConfigurationBackupTests {
     typealias Limits = SharedConfigurationTests.Limits
 

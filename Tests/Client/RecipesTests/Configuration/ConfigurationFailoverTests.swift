@@ -2,16 +2,16 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveServer
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Configuration across lost sessions and rebuilt ensembles", .onServer, .live)
+@Suite("Configuration across lost sessions and rebuilt ensembles", .virtual)
 struct ConfigurationFailoverTests {
     @Test(
-        "Configuration subscribers and caches adopt the values of a rebuilt ensemble whose zxids are not higher",
+        "Configuration subscribers and caches adopt the values of a rebuilt ensemble whose zxids are not higher", .live,
         arguments: [1, 20])
     func setUpAnew(revisions: Int) async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
@@ -64,7 +64,7 @@ struct ConfigurationFailoverTests {
                 await Live.poke(session)
             }
             let first = try await publisher.publish("one")
-            let following = Task {
+            let following = startTask {
                 try await SharedConfiguration<String>(ensemble, at: live.path).follow(as: "host-7") { revision in
                     if revision.value == "one" { try await loseSession() }
                 }

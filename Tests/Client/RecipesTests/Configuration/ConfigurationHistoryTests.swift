@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The history of a configuration", .onServer, .live)
+@Suite("The history of a configuration", .virtual)
 struct ConfigurationHistoryTests {
     struct Limits: Codable, ConfigurationValue, Equatable {
         var rate: Int

@@ -1,21 +1,23 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Configuration sets", .onServer, .live)
+@Suite("Configuration sets", .virtual)
 struct ConfigurationSetTests {
-    @Test("A configuration set switches all keys atomically under concurrent publishers, and can be rolled back")
+    @Test(
+        "A configuration set switches all keys atomically under concurrent publishers, and can be rolled back",
+        .alsoOnSockets)
     func several() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
             let sets = clients.map { ConfigurationSet($0, at: live.path + "/set", keeping: 3) }
             #expect(try await sets[0].current() == nil)
             #expect(try await sets[0].versions().isEmpty)
-            let reader = Task {
+            let reader = startTask {
                 var seen = 0
                 for try await snapshot in sets[2].updates {
                     let left = try #require(try snapshot.value(of: "left", as: String.self))
@@ -92,7 +94,7 @@ struct ConfigurationSetTests {
     @Test("A configuration set switches all keys or none when a reply is lost at any step of an update")
     func lostSwitch() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let observer = ConfigurationSet(try await live.connect(), at: live.path)
             for step in 1... {

@@ -4,10 +4,11 @@ import Foundation
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Live settings and rolling deploys", .onServer, .live)
+@Suite("Live settings and rolling deploys", .virtual)
 struct LiveSettingTests {
     struct Old: Codable, ConfigurationValue, Equatable { var rate = 1 }
     struct New: Codable, ConfigurationValue, Equatable {
@@ -46,7 +47,9 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A live setting has the default, follows publications and returns to the default, without a warning")
+    @Test(
+        "A live setting has the default, follows publications and returns to the default, without a warning",
+        .alsoOnSockets)
     func follows() async throws {
         try await Self.run { scene in
             let setting = LiveConfiguration(scene.client, at: scene.path, default: New())
@@ -163,7 +166,7 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("Two writers of one backup file do not disturb each other, and leave no temporary file")
+    @Test("Two writers of one backup file do not disturb each other, and leave no temporary file", .live)
     func sharedFile() async throws {
         try await Self.run { scene in
             let backups = (0..<2).map { _ in ConfigurationBackup(file: scene.file, of: scene.path, scene.client) }
@@ -282,7 +285,9 @@ struct LiveSettingTests {
             let publisher = SharedConfiguration<Old>(
                 try await scene.live.connect(), at: scene.path, options: .init(historyLimit: 5))
             let revision = try await publisher.publish(Old())
-            let task = Task { try await subscriber.follow(as: "canary") { _ in Issue.record("the value was applied") } }
+            let task = startTask {
+                try await subscriber.follow(as: "canary") { _ in Issue.record("the value was applied") }
+            }
             let answers = try await publisher.answers(to: revision, from: 1)
             task.cancel()
             try await task.value

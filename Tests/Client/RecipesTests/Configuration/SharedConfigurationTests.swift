@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Shared configuration", .onServer, .live)
+@Suite("Shared configuration", .virtual)
 struct SharedConfigurationTests {
     struct Limits: Codable, ConfigurationValue, Equatable {
         var rate: Int
@@ -38,7 +38,7 @@ struct SharedConfigurationTests {
         }
     }
 
-    @Test("Concurrent updates of a configuration all take effect")
+    @Test("Concurrent updates of a configuration all take effect", .alsoOnSockets)
     func update() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
@@ -116,10 +116,10 @@ struct SharedConfigurationTests {
         try await Live.run { live in
             let client = try await live.connect()
             let configuration = SharedConfiguration<String>(client, at: live.path)
-            let cancelled = Task { for try await _ in configuration.updates {} }
+            let cancelled = startTask { for try await _ in configuration.updates {} }
             cancelled.cancel()
             try await cancelled.value
-            let expired = Task { for try await _ in configuration.updates {} }
+            let expired = startTask { for try await _ in configuration.updates {} }
             try await Live.expire(client)
             await Live.poke(client)
             await #expect(throws: ZooKeeperError.self) { try await expired.value }
@@ -153,7 +153,7 @@ struct SharedConfigurationTests {
             #expect(try await limits.acknowledgements().isEmpty)
             let clients = [try await live.connect(), try await live.connect()]
             let followers = clients.enumerated().map { number, client in
-                Task {
+                startTask {
                     try await SharedConfiguration<Limits>(client, at: live.path).follow(as: "s\(number)") { revision in
                         if number == 1, revision.value.rate > 5 { throw InvalidConfiguration("too\nmuch") }
                     }

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Shared counters", .onServer, .live)
+@Suite("Shared counters", .virtual)
 struct SharedCounterTests {
     @Test("Concurrent additions to a counter each count once and return their own before and after values")
     func additions() async throws {
@@ -32,7 +32,8 @@ struct SharedCounterTests {
         }
     }
 
-    @Test("A counter supports get, set, compareAndSet and updates, and rejects overflow and corrupt data")
+    @Test(
+        "A counter supports get, set, compareAndSet and updates, and rejects overflow and corrupt data", .alsoOnSockets)
     func comparing() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -1,14 +1,15 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Shared values", .onServer, .live)
+@Suite("Shared values", .virtual)
 struct SharedValueTests {
-    @Test("A shared value is seeded only once, checks versions in compareAndSet, and streams its updates")
+    @Test(
+        "A shared value is seeded only once, checks versions in compareAndSet, and streams its updates", .alsoOnSockets)
     func sharedValue() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Cleanup that is pending when a client closes", .onServer, .live)
+@Suite("Cleanup that is pending when a client closes", .virtual)
 struct CleanupAtCloseTests {
     /// Starts a take, and returns when the server has removed the item. The relay swallows the answer.
     private static func takeUnanswered(
@@ -19,7 +20,7 @@ struct CleanupAtCloseTests {
         // The first take creates the queue's other nodes, and reads the second item ahead.
         _ = try await queue.take()
         let isHeld = OneShot<Void>()
-        let take = Task {
+        let take = startTask {
             try await ClientStep.$observer.withValue({
                 if $0.hasPrefix("send transaction"), isHeld.fire(()) { relay.holdAnswers() }
             }) {
@@ -33,7 +34,7 @@ struct CleanupAtCloseTests {
     @Test("The item of a cancelled take is back in the queue when close returns", arguments: [true, false])
     func cancelledTake(closesAfterTheTake: Bool) async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString, options: .init(sessionTimeout: .seconds(40)))
             let (take, observer) = try await Self.takeUnanswered(live, client, relay)
@@ -51,7 +52,7 @@ struct CleanupAtCloseTests {
     @Test("If no server is reachable at close, the failure to return a cancelled take's item is reported once")
     func unfinished() async throws {
         try await Live.run { live in
-            let (relay, recorder) = (try LostConnectionTests.relay(), ClientRecorder())
+            let (relay, recorder) = (try Relay(), ClientRecorder())
             var options = recorder.options
             options.sessionTimeout = .seconds(6)
             let client = try await live.connect(to: relay.connectString, options: options)
@@ -89,7 +90,7 @@ struct CleanupAtCloseTests {
     func throttledRelease() async throws {
         try await Live.run { live in
             let refuser = Refuser(with: .throttled)
-            let relay = try LostConnectionTests.relay(refuser: refuser)
+            let relay = try Relay(refuser: refuser)
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
             let grant = try await DistributedLock(client, at: live.path, order: .firstCome).acquire()

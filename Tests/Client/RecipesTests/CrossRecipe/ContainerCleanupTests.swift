@@ -2,10 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Stored state and the removal of empty containers", .live)
+@Suite("Stored state and the removal of empty containers", .virtual)
 struct ContainerCleanupTests {
     /// A recipe that keeps state in the node `/state`.
     enum Keeper: CaseIterable, Sendable {

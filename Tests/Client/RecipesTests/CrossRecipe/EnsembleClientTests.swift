@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Checks what continues and what is lost when an `EnsembleClient` replaces its session.
-@Suite("EnsembleClient and recipes across sessions", .onServer, .live)
+@Suite("EnsembleClient and recipes across sessions", .virtual)
 struct EnsembleClientTests {
     private static func run(_ body: @Sendable (Live, EnsembleClient) async throws -> Void) async throws {
         try await Live.run { live in
@@ -43,7 +43,7 @@ struct EnsembleClientTests {
 
     @Test("An ensemble client without a server throws unreachable, but a lock waits until its own timeout")
     func unreachable() async throws {
-        let relay = try LostConnectionTests.relay()
+        let relay = try Relay()
         relay.stop()
         var options = ZooKeeperClient.Options()
         options.connectTimeout = .milliseconds(200)
@@ -72,7 +72,7 @@ struct EnsembleClientTests {
     @Test("EnsembleClient.run() replaces a lost session, and closes the session when it is cancelled")
     func running() async throws {
         try await Self.run { live, ensemble in
-            let service = Task { try await ensemble.run() }
+            let service = startTask { try await ensemble.run() }
             try await ensemble.ready()
             let first = ensemble.session
             try await Self.loseSession(of: ensemble)
@@ -93,7 +93,7 @@ struct EnsembleClientTests {
     func runningUntil(throwing: Bool) async throws {
         try await Self.run { live, ensemble in
             let end = Mailbox<Void>()
-            let service = Task {
+            let service = startTask {
                 try await ensemble.run {
                     try await end.next()
                     if throwing { throw CancellationError() }
@@ -126,7 +126,7 @@ struct EnsembleClientTests {
             let path = live.path + "/lock"
             let other = try await DistributedLock(live.connect(), at: path).acquire()
             let lock = DistributedLock(ensemble, at: path)
-            let waiter = Task { try await lock.acquire() }
+            let waiter = startTask { try await lock.acquire() }
             while try await lock.contenders().count < 2 {}
             try await Self.loseSession(of: ensemble)
             await other.release()
@@ -148,7 +148,7 @@ struct EnsembleClientTests {
         try await Self.run { live, ensemble in
             let terms = Mailbox<FencingToken>()
             let election = MasterElection(ensemble, at: live.path + "/master")
-            let service = Task {
+            let service = startTask {
                 try await election.run { term in
                     terms.put(term.token)
                     _ = try await term.lost()
@@ -202,7 +202,7 @@ struct EnsembleClientTests {
     @Test("A registration ends as replaced if another client has registered its id while its session was lost")
     func takenID() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let first = try await live.connect(
                 to: relay.connectString, options: .init(sessionTimeout: Live.shortSessionTimeout))
@@ -225,7 +225,7 @@ struct EnsembleClientTests {
     func singleton() async throws {
         try await Self.run { live, ensemble in
             let terms = Mailbox<FencingToken>()
-            let service = Task {
+            let service = startTask {
                 try await Singleton(ensemble, at: live.path + "/one").run { term in
                     terms.put(term.token)
                     _ = try await term.lost()
@@ -271,7 +271,7 @@ struct EnsembleClientTests {
             let queue = DistributedQueue<String>(ensemble, at: live.path + "/queue")
             try await queue.put("job")
             let deliveries = Mailbox<Int>()
-            let service = Task {
+            let service = startTask {
                 try await queue.consume { delivery in
                     deliveries.put(delivery.count)
                     if delivery.count == 1 { _ = try await delivery.lost() }
@@ -292,7 +292,7 @@ struct EnsembleClientTests {
             let shares = Mailbox<FencingToken>()
             let work = Partitioner(
                 ensemble, at: live.path + "/work", member: "me", shares: ["a"], settle: .zero)
-            let service = Task {
+            let service = startTask {
                 try await work.run { share in
                     shares.put(share.token)
                     _ = try await share.grant.lost()

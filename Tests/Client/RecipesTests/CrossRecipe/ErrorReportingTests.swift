@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Errors that leaders and holders report instead of throwing", .onServer, .live)
+@Suite("Errors that leaders and holders report instead of throwing", .virtual)
 struct ErrorReportingTests {
     private struct BillingFailure: Error {}
 
@@ -39,7 +40,7 @@ struct ErrorReportingTests {
 
     @Test("A singleton that has never had a session reports why it cannot connect")
     func withoutSession() async throws {
-        let (recorder, relay) = (ClientRecorder(), try LostConnectionTests.relay())
+        let (recorder, relay) = (ClientRecorder(), try Relay())
         defer { relay.stop() }
         relay.holdAnswers()
         var options = recorder.options
@@ -77,7 +78,7 @@ struct ErrorReportingTests {
         try await Live.run { live in
             let (recorder, started) = (ClientRecorder(), OneShot<Void>())
             let client = try await live.connect(options: recorder.options)
-            let running = Task {
+            let running = startTask {
                 try await Singleton(client, at: live.path).run { _ in
                     started.fire(())
                     do { try await OneShot<Void>().wait() } catch { throw BillingFailure() }
@@ -101,13 +102,13 @@ struct ErrorReportingTests {
             let work: @Sendable (String) async throws -> Void = { node in
                 if isFirst.fire(()) {
                     // The loss can cancel the body before the answer arrives, so the delete runs in a task of its own.
-                    try await Task { try await client.delete(node) }.value
+                    try await startTask { try await client.delete(node) }.value
                 } else {
                     restarted.fire(())
                 }
                 do { try await OneShot<Void>().wait() } catch { throw BillingFailure() }
             }
-            let running = Task {
+            let running = startTask {
                 switch recipe {
                 case "election":
                     try await MasterElection(client, at: live.path).run { term in
@@ -134,7 +135,7 @@ struct ErrorReportingTests {
             try await client.create(live.path, [])
             try await client.create(live.path + "/assignment", Array("{".utf8))
             let partitioner = Partitioner(client, at: live.path, member: "a", shares: ["p0"], settle: .zero)
-            let running = Task { try await partitioner.run { _ in started.fire(()) } }
+            let running = startTask { try await partitioner.run { _ in started.fire(()) } }
             defer { running.cancel() }
             try await started.wait()
             #expect(Self.failures(recorder).contains { $0.recipe == "partitioner" && $0.path == live.path })

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Graceful shutdown of long-running recipes", .live, .onServer)
+@Suite("Graceful shutdown of long-running recipes", .virtual)
 struct GracefulShutdownTests {
     private struct Failure: Error {}
 
@@ -148,7 +148,7 @@ struct GracefulShutdownTests {
     @Test("putBack resets the delivery count despite a lost reply, and only frees the item without create permission")
     func puttingBack() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let (client, path) = (try await live.connect(to: relay.connectString), live.path + "/queue")
             let queue = DistributedQueue<String>(client, at: path)
@@ -168,7 +168,7 @@ struct GracefulShutdownTests {
     @Test("The item that a consumer finishes during shutdown leaves the queue even if the connection drops")
     func lastItem() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let (client, path) = (try await live.connect(to: relay.connectString), live.path + "/queue")
             let (queue, begun) = (DistributedQueue<String>(client, at: path), OneShot<Void>())
@@ -186,7 +186,7 @@ struct GracefulShutdownTests {
     @Test("A subscriber's graceful shutdown does not wait for unreachable servers to acknowledge its last revision")
     func followerInAnOutage() async throws {
         try await Live.run { live in
-            let (relay, begun) = (try LostConnectionTests.relay(), OneShot<Void>())
+            let (relay, begun) = (try Relay(), OneShot<Void>())
             try await withEnsembleClient(connectingTo: relay.connectString) { ensemble in
                 let value = SharedConfiguration<String>(ensemble, at: live.path)
                 try await value.publish("a")
@@ -247,7 +247,7 @@ struct GracefulShutdownTests {
     /// - Returns: the count of the delivery that was interrupted.
     private func interrupt(by stop: Stop, at path: String, _ live: Live) async throws -> Int {
         let (client, begun, end) = (try await live.connect(), OneShot<Int>(), OneShot<Void>())
-        let consumer = Task {
+        let consumer = startTask {
             try await DistributedQueue<String>(client, at: path, deliveries: 3).consume(until: { try await end.wait() })
             {
                 begun.fire($0.count)

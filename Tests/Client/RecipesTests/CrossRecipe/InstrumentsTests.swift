@@ -3,11 +3,12 @@ import ConclaveCore
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// The events that recipes report to a client's instruments.
-@Suite("Recipes and instruments", .onServer, .live)
+@Suite("Recipes and instruments", .virtual)
 struct InstrumentsTests {
     private static func run(_ body: @Sendable (Live, ZooKeeperClient, ClientRecorder) async throws -> Void) async throws
     {
@@ -22,7 +23,7 @@ struct InstrumentsTests {
         try await Self.run { live, client, recorder in
             let lock = DistributedLock(client, at: live.path)
             let other = try await DistributedLock(live.connect(), at: live.path).acquire()
-            let task = Task { try await lock.withLock { _ in try await client.setData(at: live.path, to: [1]) } }
+            let task = startTask { try await lock.withLock { _ in try await client.setData(at: live.path, to: [1]) } }
             while !recorder.heard.contains("lock waiting") { _ = try await lock.contenders() }
             await other.release()
             _ = try await task.value

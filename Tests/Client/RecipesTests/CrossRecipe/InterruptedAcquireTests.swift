@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Checks the guarantees S7 and S9 by injecting a fault at each suspension point of an acquire in turn.
-@Suite("Acquires that are interrupted at every suspension point", .onServer, .live)
+@Suite("Acquires that are interrupted at every suspension point", .virtual)
 struct InterruptedAcquireTests {
     @Test(
         "S7: an acquire that is cancelled at any step leaves no node, and the next contender succeeds",
@@ -23,7 +23,7 @@ struct InterruptedAcquireTests {
                 let recipe = AnyRecipe(kind, client, at: live.path)
                 let task = OneShot<Task<Void, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { try await recipe.acquire() }.release()
                     } catch let error as ZooKeeperError where error.code == .cancelled {
@@ -56,7 +56,7 @@ struct InterruptedAcquireTests {
                 let recipe = AnyRecipe(kind, client, at: live.path)
                 let task = OneShot<Task<Void, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { try await recipe.acquire() }.release()
                     } catch let error as ZooKeeperError where error.code == .cancelled {
@@ -65,7 +65,7 @@ struct InterruptedAcquireTests {
                 }
                 task.fire(attempt)
                 let next = AnyRecipe(kind, other, at: live.path)
-                let behind = Task { try await next.acquire().release() }
+                let behind = startTask { try await next.acquire().release() }
                 // The holder goes while the waiter is somewhere between its first and its last step.
                 await grant.release()
                 try await attempt.value

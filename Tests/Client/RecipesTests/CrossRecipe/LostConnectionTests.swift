@@ -1,28 +1,21 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// The connection fails while the session survives. No contender may lose its place or its hold, or create two nodes.
-@Suite("Locks, semaphores and elections with lost connections", .onServer, .live)
+@Suite("Locks, semaphores and elections with lost connections", .virtual)
 struct LostConnectionTests {
     enum Fault: CaseIterable, Sendable { case droppedConnection, lostAnswer }
 
     /// A client behind a relay to the first server of the suite.
     static func relayed(_ live: Live) async throws -> (client: ZooKeeperClient, relay: Relay) {
-        let relay = try relay()
+        let relay = try Relay()
         return (try await live.connect(to: relay.connectString), relay)
-    }
-
-    /// A relay to the first server of the suite. A client that loses one connection after the other waits longer each time,
-    /// so tests with many losses make a client for each.
-    static func relay(refuser: Refuser? = nil) throws -> Relay {
-        let port = try #require(LiveServer.servers.split(separator: ",").first?.split(separator: ":").last)
-        return try Relay(to: try #require(Int(port)), refuser: refuser)
     }
 
     @Test(
@@ -65,7 +58,7 @@ struct LostConnectionTests {
             let grant = try await holder.acquire()
             let armed = OneShot<Void>()
             let waiter = AnyRecipe(kind, client, at: live.path)
-            let waiting = Task {
+            let waiting = startTask {
                 try await ClientStep.$observer.withValue({ step in
                     if step.hasPrefix("answer exists") { armed.fire(()) }
                 }) { try await waiter.acquire() }
@@ -141,13 +134,12 @@ struct LostConnectionTests {
     @Test("Without a reachable server, a lock expires by the client's own clock and withLock throws holdLost")
     func noServer() async throws {
         try await Live.run { live in
-            let port = try #require(LiveServer.servers.split(separator: ",").first?.split(separator: ":").last)
-            let relay = try Relay(to: try #require(Int(port)))
+            let relay = try Relay()
             var options = ZooKeeperClient.Options()
             options.sessionTimeout = .milliseconds(10_000)
-            let client = try await live.connect(to: "127.0.0.1:\(relay.port)", options: options)
+            let client = try await live.connect(to: relay.connectString, options: options)
             let lock = DistributedLock(client, at: live.path)
-            let work = Task {
+            let work = startTask {
                 try await lock.withLock { grant in
                     relay.stop()
                     // Only cancellation ends this body.
@@ -155,7 +147,7 @@ struct LostConnectionTests {
                         try await OneShot<Void>().wait()
                     } catch {
                         #expect(!grant.isHeld)
-                        #expect(grant.validUntil <= .now)
+                        #expect(grant.validUntil <= TestClock.now)
                         throw error
                     }
                 }

@@ -5,11 +5,12 @@ import Foundation
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// What many waiters cost: one notification for each release, and memory in proportion to their number.
-@Suite("Many waiters", .onServer, .live)
+@Suite("Many waiters", .virtual)
 struct ManyWaitersTests {
     /// Waiters of one recipe, and how many requests of theirs have been answered.
     private final class Crowd: Sendable {
@@ -23,7 +24,7 @@ struct ManyWaitersTests {
         ) async throws -> [Task<Void, any Error>] {
             let target = armed.value + count
             let tasks = (0..<count).map { number in
-                Task {
+                startTask {
                     let isArmed = Shared(false)
                     try await ClientStep.$observer.withValue({ [self] step in
                         if step.hasPrefix("send getChildren") { lists.change { $0 += 1 } }
@@ -48,7 +49,7 @@ struct ManyWaitersTests {
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
             let queue = DistributedQueue<String>(clients[0], at: live.path)
             let queues = clients.map { DistributedQueue<String>($0, at: live.path) }
-            let waiting = Task { try await queue.take() }
+            let waiting = startTask { try await queue.take() }
             try await Live.waitUntil(1, contendAt: live.path + "-state/takers", with: clients[0])
             let crowd = Crowd()
             let tasks = try await crowd.gather(200, with: clients[0]) { number in
@@ -67,7 +68,8 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test("With 1,000 lock waiters, a release wakes one, and memory per waiter does not double as the queue grows")
+    @Test(
+        "With 1,000 lock waiters, a release wakes one, and memory per waiter does not double as the queue grows", .live)
     func lock() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
@@ -79,7 +81,9 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test("With 1,000 waiting writers, a release wakes one, and memory per waiter does not double as the queue grows")
+    @Test(
+        "With 1,000 waiting writers, a release wakes one, and memory per waiter does not double as the queue grows",
+        .live)
     func writers() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {
@@ -91,7 +95,9 @@ struct ManyWaitersTests {
         }
     }
 
-    @Test("With 1,000 semaphore waiters, a release wakes one, and memory per waiter does not double as the queue grows")
+    @Test(
+        "With 1,000 semaphore waiters, a release wakes one, and memory per waiter does not double as the queue grows",
+        .live)
     func semaphore() async {
         _ = await withTaskExecutorPreference(OwnThread()) {
             await #expect(processExitsWith: .success) {

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Recipes create a missing chroot like any other parent node.
-@Suite("Recipes below a chroot that does not exist", .onServer, .live)
+@Suite("Recipes below a chroot that does not exist", .virtual)
 struct MissingChrootTests {
     static let uses: [(String, @Sendable (ZooKeeperClient) async throws -> Void)] = [
         ("lock", { try await DistributedLock($0, at: "/a").withLock { _ in } }),

@@ -2,9 +2,9 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
@@ -63,7 +63,7 @@ struct NodeNameTests {
     }
 }
 
-@Suite("Node names are compared as bytes, on a server", .onServer, .live)
+@Suite("Node names are compared as bytes, on a server", .virtual)
 struct LiveNodeNameTests {
     @Test("Locks whose names differ only in Unicode normalization can be held at the same time")
     func locks() async throws {

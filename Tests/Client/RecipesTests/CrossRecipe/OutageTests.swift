@@ -1,20 +1,20 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// No server can be reached: tries fail at once, releases return at once, deadlines end every wait.
-@Suite("Recipes while no server is reachable", .onServer, .live)
+@Suite("Recipes while no server is reachable", .virtual)
 struct OutageTests {
     /// Somebody whose servers have just gone away, for good or until the relay lets it through again.
     private static func cutOff(
         _ live: Live, _ body: (ZooKeeperClient) async throws -> Void,
         then after: (ZooKeeperClient) async throws -> Void
     ) async throws {
-        let relay = try LostConnectionTests.relay()
+        let relay = try Relay()
         defer { relay.stop() }
         // Far longer than the test: whatever waited for the end of the session would be noticed.
         let client = try await live.connect(
@@ -22,8 +22,7 @@ struct OutageTests {
         try await body(client)
         relay.stop()
         for await state in client.states where state == .suspended { break }
-        let beats = try await beats { try await after(client) }
-        #expect(beats < 100)
+        try await expectEnd(within: .seconds(10)) { try await after(client) }
     }
 
     private static let attempts: [(String, @Sendable (ZooKeeperClient, String) async throws -> Void)] = [
@@ -101,7 +100,7 @@ struct OutageTests {
                     { try await queue.put("a") }, { _ = try await queue.take() }, { _ = try await queue.receive() },
                 ]
                 for call in calls {
-                    let task = Task { try await call() }
+                    let task = startTask { try await call() }
                     task.cancel()
                     await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await task.value }
                 }

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Refuses each request of each call in turn, permanently, and checks that the call does not keep retrying it.
-@Suite("Requests that the server permanently refuses", .onServer, .live)
+@Suite("Requests that the server permanently refuses", .virtual)
 struct RefusedRequestTests {
     /// A call, and what another client has made for it before.
     struct Subject: Sendable, CustomTestStringConvertible {
@@ -111,7 +111,7 @@ struct RefusedRequestTests {
         try await Live.run { live in
             let other = try await live.connect()
             let refuser = Refuser(with: code)
-            let relay = try LostConnectionTests.relay(refuser: refuser)
+            let relay = try Relay(refuser: refuser)
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
             var (place, calls) = (0, 0)

@@ -1,17 +1,17 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Retries of reads after a lost connection", .live, .onServer)
+@Suite("Retries of reads after a lost connection", .virtual)
 struct RetriedReadTests {
     @Test("A read and a heartbeat are retried after a lost reply, but a publish throws connectionLoss")
     func repeated() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
             let value = SharedConfiguration<Coded<Int>>(client, at: live.path + "/value")
@@ -36,13 +36,13 @@ struct RetriedReadTests {
             var start: ContinuousClock.Instant?
             let error = await #expect(throws: ZooKeeperError.self) {
                 try await client.ask { client throws(ZooKeeperError) in
-                    start = start ?? .now
+                    start = start ?? TestClock.now
                     try? await client.runtime.sleep(for: .seconds(1))
                     throw ZooKeeperError(.connectionLoss)
                 }
             }
             #expect(error?.code == .connectionLoss)
-            #expect(try #require(start) + .seconds(15) <= .now)
+            #expect(try #require(start) + .seconds(15) <= TestClock.now)
         }
     }
 }

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Round trips of recipes", .onServer, .live)
+@Suite("Round trips of recipes", .virtual)
 struct RoundTripTests {
     enum Contest: CaseIterable {
         case lock, election, read, write
@@ -49,7 +49,8 @@ struct RoundTripTests {
             var waiters: [(log: StepLog, task: Task<@Sendable () async -> Void, any Error>)] = []
             for _ in 0..<4 {
                 let (log, client) = (StepLog(), try await live.connect())
-                waiters.append((log, Task { try await log.observe { try await contest.win(client, at: live.path) } }))
+                waiters.append(
+                    (log, startTask { try await log.observe { try await contest.win(client, at: live.path) } }))
                 try await log.settle(at: 2, "answer exists", with: observer)
             }
             // It may have held too briefly to expect anybody.
@@ -73,7 +74,7 @@ struct RoundTripTests {
             try await old.ensurePath(live.path)
             // A candidate's node without a term behind it leaves no receipt, just as after a crash.
             try await old.create(live.path + "/latch-", [], mode: .ephemeralSequential)
-            let next = Task { try await log.observe { try await MasterElection(new, at: live.path).campaign() } }
+            let next = startTask { try await log.observe { try await MasterElection(new, at: live.path).campaign() } }
             try await log.settle(at: 2, "answer exists", with: old)
             await old.close()
             let term = try await next.value
@@ -87,10 +88,12 @@ struct RoundTripTests {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
             let grant = try await DistributedLock(clients[0], at: live.path).acquire()
-            let middle = Task { try await DistributedLock(clients[1], at: live.path).acquire() }
+            let middle = startTask { try await DistributedLock(clients[1], at: live.path).acquire() }
             try await Live.waitUntil(2, contendAt: live.path, with: clients[0])
             let log = StepLog()
-            let last = Task { try await log.observe { try await DistributedLock(clients[2], at: live.path).acquire() } }
+            let last = startTask {
+                try await log.observe { try await DistributedLock(clients[2], at: live.path).acquire() }
+            }
             try await log.settle(at: 2, "answer exists", with: clients[0])
             middle.cancel()
             try await log.settle(at: 1, "answer exists \(grant.path)", with: clients[0])
@@ -115,7 +118,7 @@ struct RoundTripTests {
             let (producer, consumer) = (try await live.connect(), try await live.connect())
             try await producer.ensurePath(live.path + "/jobs")
             let (log, queue) = (StepLog(), DistributedQueue<String>(consumer, at: live.path + "/jobs"))
-            let got = Task {
+            let got = startTask {
                 try await log.observe { receives ? try await queue.receive().item : try await queue.take() }
             }
             try await log.settle(at: 1, "answer getChildren \(live.path)/jobs-state/claims", with: producer)
@@ -131,7 +134,7 @@ struct RoundTripTests {
             let (first, last) = (try await live.connect(), try await live.connect())
             for round in Int32(0)..<2 {
                 let log = StepLog()
-                let waiting = Task {
+                let waiting = startTask {
                     try await log.observe {
                         try await CountBarrier(first, at: live.path, count: 2, breaks: breaks).pass()
                     }

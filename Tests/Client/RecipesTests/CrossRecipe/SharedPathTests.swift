@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Recipes that share a path", .onServer, .live)
+@Suite("Recipes that share a path", .virtual)
 struct SharedPathTests {
     private func refusal(_ call: () async throws -> Void) async -> ZooKeeperError? {
         await #expect(throws: ZooKeeperError.self) { try await call() }

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Calls of many tasks share transactions", .onServer, .live)
+@Suite("Calls of many tasks share transactions", .virtual)
 struct SharedTransactionTests {
     /// Makes 64 calls at once. No write leaves before all of them have begun.
     ///
@@ -23,7 +23,7 @@ struct SharedTransactionTests {
             }
         }) {
             (0..<64).map { number in
-                Task {
+                startTask {
                     begun.change { $0 += 1 }
                     return try await call(number)
                 }

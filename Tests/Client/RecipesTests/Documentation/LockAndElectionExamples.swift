@@ -1,11 +1,11 @@
 import ConclaveClient
 import Recipes
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// Runs examples of locks, semaphores, elections and once, including those of the manual.
-@Suite("Examples: locks and elections", .onServer, .live)
+@Suite("Examples: locks and elections", .virtual)
 struct LockAndElectionExamples {
     struct Store: Sendable {
         func write(_ order: Int, fencingToken: FencingToken) async throws {}
@@ -66,11 +66,11 @@ struct LockAndElectionExamples {
         let (store, order) = (store, order)
         try await Live.withEnsemble { ensemble in
             let orders = DistributedLock(ensemble, at: "/locks/orders", identity: "host-7")
-            try await orders.withLock(onPosition: { position in print("\(position.ahead) before us") }) { grant in
+            try await orders.withLock(onPosition: { position in #expect(position.ahead == 0) }) { grant in
                 try await store.write(order, fencingToken: grant.token)
             }
 
-            let asking = Task {
+            let asking = startTask {
                 // Somewhere: ask the holder.
                 while true {
                     if let holder = try await orders.contenders().first {
@@ -129,7 +129,7 @@ struct LockAndElectionExamples {
             let billing = MasterElection(ensemble, at: "/masters/billing", identity: "host-7:8080")
             let term = try await billing.campaign()
             let other = MasterElection(ensemble, at: "/masters/billing", identity: "host-9:8080")
-            let next = Task { try await other.campaign() }
+            let next = startTask { try await other.campaign() }
             try await Live.waitUntil(2, contendAt: "/masters/billing", with: ensemble.session)
 
             let candidates = try await billing.candidates()

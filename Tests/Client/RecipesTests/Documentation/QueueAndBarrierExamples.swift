@@ -1,11 +1,11 @@
 import ConclaveClient
 import Recipes
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// What the pages on queues and barriers show, compiled and run.
-@Suite("Examples: queues and barriers", .onServer, .live)
+@Suite("Examples: queues and barriers", .virtual)
 struct QueueAndBarrierExamples {
     struct Job: Codable, QueueItem { var order: Int }
 
@@ -21,7 +21,7 @@ struct QueueAndBarrierExamples {
             let jobs = DistributedQueue<Job>(ensemble, at: "/queues/jobs", limit: 10_000)
             try await jobs.put(Job(order: 4711))
 
-            let consumer = Task {
+            let consumer = startTask {
                 try await jobs.consume(concurrency: 8) { delivery in
                     try await run(delivery.item, fencingToken: delivery.token)
                 }

@@ -2,12 +2,12 @@ import ConclaveClient
 import ConclaveCore
 import Foundation
 import Recipes
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 /// The examples of the pages on counters, services, worker numbers, caches and configuration, compiled and run.
-@Suite("Examples: counters, naming, caches, configuration", .onServer, .live)
+@Suite("Examples: counters, naming, caches, configuration", .virtual)
 struct ValueAndNamingExamples {
     struct Limits: Codable, ConfigurationValue { var rate: Int }
     struct Place: Codable, Sendable { var zone: String }
@@ -60,7 +60,7 @@ struct ValueAndNamingExamples {
             let servers = LiveServer.servers + (try await live.chroot())
             let instance = ServiceInstance<Place>(service: "orders", id: "7", address: "10.0.0.7")
             let sessions = Shared<[ZooKeeperClient]>([])
-            let staying = Task {
+            let staying = startTask {
                 while !Task.isCancelled {
                     let client = try await ZooKeeperClient.connect(to: servers)
                     let registration = try await Services<Place>(client, at: "/services").register(instance)
@@ -143,7 +143,7 @@ struct ValueAndNamingExamples {
                     validation: { if $0.rate < 0 { throw InvalidConfiguration("negative rate") } }))
             try await kept.publish(Limits(rate: 1))
 
-            let subscriber = Task { [limits = SharedConfiguration<Limits>(ensemble, at: "/config/limits")] in
+            let subscriber = startTask { [limits = SharedConfiguration<Limits>(ensemble, at: "/config/limits")] in
                 try await limits.follow(as: "host-7") { revision in try apply(revision.value) }
             }
             let new = try await kept.publish(Limits(rate: 100))

@@ -1,18 +1,18 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Hand-over of leadership", .onServer, .live)
+@Suite("Hand-over of leadership", .virtual)
 struct HandOverTests {
     /// A candidacy in a task of its own.
     static func candidate(_ live: Live, _ name: String) async throws -> Task<LeadershipTerm, any Error> {
         let election = MasterElection(try await live.connect(), at: live.path, identity: name)
-        return Task { try await election.campaign() }
+        return startTask { try await election.campaign() }
     }
 
     @Test("A hand-over makes the chosen candidate lead ahead of the others, and tokens grow with every term")
@@ -82,7 +82,7 @@ struct HandOverTests {
             let client = try await live.connect()
             let election = MasterElection(client, at: live.path)
             let term = try await election.campaign()
-            let other = Task { try await MasterElection(client, at: live.path).campaign() }
+            let other = startTask { try await MasterElection(client, at: live.path).campaign() }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
             let isTaken = try await term.handOver(to: try await election.candidates()[1], within: .seconds(60))
             try #require(isTaken)
@@ -103,7 +103,7 @@ struct HandOverTests {
             let offering: @Sendable (String) async -> Void = { step in
                 guard step.hasPrefix("answer getChildren"), handing.value == nil else { return }
                 await ClientStep.$observer.withValue(nil) {
-                    let task = Task {
+                    let task = startTask {
                         try await term.handOver(to: try await election.candidates()[1], within: .seconds(60))
                     }
                     handing.change { $0 = task }

@@ -4,12 +4,13 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Curator's `LeaderLatch` stalls for ever if the first event of its predecessor is no deletion.
 /// `Tests/Interop/run elections` makes the same calls beside the real one.
-@Suite("Elections shared with Curator's LeaderLatch", .onServer, .live)
+@Suite("Elections shared with Curator's LeaderLatch", .virtual)
 struct LeaderLatchTests {
     /// Joins as a latch does, and returns the latch's node and its one watch.
     private static func joinAsLatch(_ live: Live, behind predecessor: String) async throws -> (

@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Master election", .onServer, .live)
+@Suite("Master election", .virtual)
 struct MasterElectionTests {
-    @Test("The first candidate leads, and the second leads with a higher token after the first resigns")
+    @Test("The first candidate leads, and the second leads with a higher token after the first resigns", .alsoOnSockets)
     func succession() async throws {
         try await Live.run { live in
             let first = MasterElection(try await live.connect(), at: live.path, identity: "one")
@@ -35,7 +35,7 @@ struct MasterElectionTests {
         try await Live.run { live in
             let leader = try await live.connect()
             let led = OneShot<FencingToken>()
-            let doomed = Task {
+            let doomed = startTask {
                 try await MasterElection(leader, at: live.path).run { term in
                     led.fire(term.token)
                     try await OneShot<Void>().wait()
@@ -44,7 +44,7 @@ struct MasterElectionTests {
             }
             let old = try await led.wait()
             let terms = Shared<[FencingToken]>([])
-            let successor = Task { [other = try await live.connect()] in
+            let successor = startTask { [other = try await live.connect()] in
                 try await MasterElection(other, at: live.path).run { term in
                     let count = terms.change { terms in
                         terms.append(term.token)
@@ -115,7 +115,7 @@ struct MasterElectionTests {
         try await Live.run { live in
             let election = MasterElection(try await live.connect(), at: live.path)
             let leading = OneShot<Void>()
-            let iteration = Task {
+            let iteration = startTask {
                 for try await role in election.roles { if case .leader = role { leading.fire(()) } }
             }
             try await leading.wait()
@@ -156,7 +156,7 @@ struct MasterElectionTests {
             try await term.announce("uno")
             #expect(try await leaders.next()??.identity == "uno")
             let other = MasterElection(try await live.connect(), at: live.path, order: .firstCome, identity: "two")
-            let waiting = Task { try await other.campaign() }
+            let waiting = startTask { try await other.campaign() }
             await term.resign()
             let next = try await waiting.value
             #expect(next.token > term.token)

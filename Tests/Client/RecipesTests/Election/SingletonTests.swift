@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Singleton services", .onServer, .live)
+@Suite("Singleton services", .virtual)
 struct SingletonTests {
     @Test("A singleton restarts with a higher token after a lost term or an error until it returns")
     func singleton() async throws {
@@ -45,14 +45,14 @@ struct SingletonTests {
         }
     }
 
-    @Test("A singleton restarts on a new session after an expiry, and resigns when it is cancelled")
+    @Test("A singleton restarts on a new session after an expiry, and resigns when it is cancelled", .alsoOnSockets)
     func singletonSession() async throws {
         try await Live.run { live in
             let sessions = Shared<[ZooKeeperClient]>([])
             let started = Shared<[OneShot<Void>]>([OneShot(), OneShot()])
             let observer = try await live.connect()
             let runs = Shared(0)
-            let running = Task {
+            let running = startTask {
                 try await Singleton(connectedTo: LiveServer.servers, at: live.path).run { term in
                     let run = runs.change { count in
                         defer { count += 1 }

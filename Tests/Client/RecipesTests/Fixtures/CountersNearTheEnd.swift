@@ -1,7 +1,6 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveServer
-import Foundation
+import VirtualTime
 
 /// A server on which some nodes have already issued sequence numbers. It starts from a snapshot in Apache's format.
 enum CountersNearTheEnd {
@@ -10,26 +9,15 @@ enum CountersNearTheEnd {
         _ nodes: KeyValuePairs<String, Int32>,
         _ body: (_ connect: () async throws -> ZooKeeperClient) async throws -> Void
     ) async throws {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)")
-        defer { try? FileManager.default.removeItem(at: directory) }
-        let files = directory.appending(path: "version-2")
-        try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
-        try Data(snapshot(of: nodes)).write(to: files.appending(path: "snapshot.0"))
-        let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory.path))
-        var clients: [ZooKeeperClient] = []
-        var failure: (any Error)?
-        do {
+        try await TestServer.run(snapshot: snapshot(of: nodes)) { server in
+            var clients: [ZooKeeperClient] = []
             try await body {
                 let client = try await ZooKeeperClient.connect(to: server.connectString)
                 clients.append(client)
                 return client
             }
-        } catch {
-            failure = error
+            for client in clients { await client.close() }
         }
-        for client in clients { await client.close() }
-        await server.stop()
-        if let failure { throw failure }
     }
 
     private static func snapshot(of nodes: KeyValuePairs<String, Int32>) -> [UInt8] {

@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import Synchronization
-import TestFixtures
+import VirtualTime
 
 @testable import Recipes
 
@@ -21,7 +21,7 @@ final class Live: Sendable {
     private let clients = Mutex<[ZooKeeperClient]>([])
 
     private init() {
-        path = "/recipes-" + String(UInt64.random(in: 0 ... .max), radix: 16)
+        path = "/recipes-" + LiveServer.uniqueName()
     }
 
     /// Runs the body and cleans up after it.

@@ -1,58 +1,49 @@
-import Foundation
 import Synchronization
-import TestLanes
+import Testing
+import VirtualTime
 
-/// Stands between clients and a server and fails on demand: drops connections, or swallows the next answer and then
-/// drops.
-///
-/// Blocking sockets and threads of its own, so that nothing of what is tested takes part in it.
+/// Stands between clients and the test's server, and fails on demand: it cuts connections or swallows answers.
 final class Relay: Sendable {
     private struct State {
-        var sockets: Set<Int32> = []
+        var listener: TestListener?
+        var links: [any TestLink] = []
         var losesNextAnswer = false
         var isStopped = false
         var answerBytes = 0
         var holdsAnswers = false
     }
 
-    let port: Int
-    var connectString: String { "127.0.0.1:\(port)" }
-    private let listener: Int32
-    private let server: Int
     private let refuser: Refuser?
     private let state = Mutex(State())
 
-    /// Listens on a free port of loopback and passes everything on to `server`, a port of loopback.
+    /// Listens on a free port, and passes everything on to the first of the test's servers.
     ///
-    /// - Parameter refuser: has requests refused; then for one connection only.
-    init(to server: Int, refuser: Refuser? = nil) throws {
-        self.server = server
+    /// A client that loses one connection after another waits longer each time, so a test with many losses should make
+    /// a client for each.
+    ///
+    /// - Parameter refuser: refuses some requests. A relay with a refuser serves only one connection.
+    init(refuser: Refuser? = nil) throws {
         self.refuser = refuser
-        (listener, port) = try UnsharedPort.take { port in
-            let listener = socket(AF_INET, Self.stream, 0)
-            var address = Self.loopback(port: port)
-            let isListening = withUnsafeMutablePointer(to: &address) { pointer in
-                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    bind(listener, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 && listen(listener, 64) == 0
-                }
-            }
-            guard isListening else {
-                close(listener)
-                throw POSIXError(.EADDRNOTAVAIL)
-            }
-            return (listener, Int(port))
+        let port = LiveServer.servers.split(separator: ",").first?.split(separator: ":").last.flatMap { Int($0) }
+        let (server, network) = (try #require(port), testNetwork)
+        let listener = try network.listen { [self] client in
+            guard let upstream = network.connect(to: server) else { return client.cut() }
+            join(client, upstream)
         }
-        Thread.detachNewThread { [self] in acceptAll() }
+        state.withLock { $0.listener = listener }
     }
+
+    var connectString: String { state.withLock { $0.listener?.connectString ?? "" } }
 
     /// How much the servers have sent so far.
     var answerBytes: Int { state.withLock { $0.answerBytes } }
 
-    /// Cuts every connection; new ones are taken.
+    /// Cuts every connection. New connections are still accepted.
     func drop() {
         state.withLock { state in
             (state.losesNextAnswer, state.holdsAnswers) = (false, false)
-            for socket in state.sockets { shutdown(socket, Self.bothWays) }
+            for link in state.links { link.cut() }
+            state.links = []
         }
     }
 
@@ -62,113 +53,33 @@ final class Relay: Sendable {
     /// Lets requests through and swallows all answers, until the connections are cut.
     func holdAnswers() { state.withLock { $0.holdsAnswers = true } }
 
-    /// Refuses new connections and cuts all others. May be called repeatedly.
+    /// Refuses new connections and cuts all others. It may be called repeatedly.
     func stop() {
         state.withLock { state in
-            // Under the lock the thread that accepts has not closed it yet.
-            if !state.isStopped { shutdown(listener, Self.bothWays) }
+            state.listener?.close()
             state.isStopped = true
         }
         drop()
     }
 
-    // MARK: - Threads
-
-    private func acceptAll() {
-        // Close the listener only here and only once, because its descriptor may be reused at once.
-        defer { close(listener) }
-        while true {
-            let client = accept(listener, nil, nil)
-            guard client >= 0 else {
-                if state.withLock({ $0.isStopped }) { return }
-                continue
+    private func join(_ client: any TestLink, _ server: any TestLink) {
+        let cut: @Sendable () -> Void = {
+            client.cut()
+            server.cut()
+        }
+        state.withLock { if $0.isStopped { cut() } else { $0.links += [client, server] } }
+        client.receive { [refuser] bytes in
+            guard let bytes else { return cut() }
+            server.send(refuser?.toServer(bytes) ?? bytes)
+        }
+        server.receive { [self] bytes in
+            guard let bytes else { return cut() }
+            guard !state.withLock({ $0.holdsAnswers }) else { return }
+            let isLost = state.withLock { state in
+                state.answerBytes += bytes.count
+                return exchange(&state.losesNextAnswer, with: false)
             }
-            let upstream = socket(AF_INET, Self.stream, 0)
-            var address = Self.loopback(port: UInt16(server))
-            let status = withUnsafePointer(to: &address) { pointer in
-                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    connect(upstream, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-                }
-            }
-            guard status == 0 else {
-                close(client)
-                close(upstream)
-                continue
-            }
-            let isStopped = state.withLock { state in
-                if !state.isStopped { state.sockets.formUnion([client, upstream]) }
-                return state.isStopped
-            }
-            guard !isStopped else {
-                close(client)
-                close(upstream)
-                continue
-            }
-            let open = Shared(2)
-            for (from, to, isAnswer) in [(client, upstream, false), (upstream, client, true)] {
-                Thread.detachNewThread { [self] in
-                    pump(from, to, isAnswer: isAnswer)
-                    shutdown(from, Self.bothWays)
-                    shutdown(to, Self.bothWays)
-                    // Closed only when neither direction uses them, so that no number is taken over by another socket.
-                    guard
-                        open.change({
-                            $0 -= 1; return $0 == 0
-                        })
-                    else { return }
-                    state.withLock {
-                        _ = $0.sockets.remove(from); _ = $0.sockets.remove(to)
-                    }
-                    close(from)
-                    close(to)
-                }
-            }
+            if isLost { cut() } else { client.send(refuser?.toClient(bytes) ?? bytes) }
         }
     }
-
-    private func pump(_ from: Int32, _ to: Int32, isAnswer: Bool) {
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        while true {
-            let count = recv(from, &buffer, buffer.count, 0)
-            guard count > 0 else { return }
-            if isAnswer, state.withLock(\.holdsAnswers) { continue }
-            let isLost =
-                isAnswer
-                && state.withLock { state in
-                    defer { state.losesNextAnswer = false }
-                    state.answerBytes += count
-                    return state.losesNextAnswer
-                }
-            if isLost { return }
-            var bytes = buffer[..<count]
-            if let refuser {
-                bytes = (isAnswer ? refuser.toClient(Array(bytes)) : refuser.toServer(Array(bytes)))[...]
-            }
-            var sent = 0
-            while sent < bytes.count {
-                let written = bytes[sent...].withUnsafeBytes { send(to, $0.baseAddress, $0.count, Self.noSignal) }
-                guard written > 0 else { return }
-                sent += written
-            }
-        }
-    }
-
-    // MARK: - Systems
-
-    private static func loopback(port: UInt16) -> sockaddr_in {
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        return address
-    }
-
-    #if canImport(Glibc)
-    private static let stream = Int32(SOCK_STREAM.rawValue)
-    private static let noSignal = Int32(MSG_NOSIGNAL)
-    #else
-    private static let stream = SOCK_STREAM
-    private static let noSignal: Int32 = 0
-    #endif
-    private static let bothWays = Int32(SHUT_RDWR)
 }

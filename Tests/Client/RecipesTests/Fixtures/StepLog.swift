@@ -1,6 +1,4 @@
 import ConclaveClient
-import TestFixtures
-import Testing
 
 /// Records the requests and replies of observed calls in order. Requests of background tasks are not included.
 final class StepLog: Sendable {
@@ -37,8 +35,7 @@ final class StepLog: Sendable {
 extension Live {
     /// A session whose bytes are counted.
     func connectCounted() async throws -> (client: ZooKeeperClient, relay: Relay) {
-        let server = try #require(LiveServer.servers.split(separator: ",").first?.split(separator: ":").last)
-        let relay = try Relay(to: try #require(Int(server)))
+        let relay = try Relay()
         return (try await connect(to: relay.connectString), relay)
     }
 }

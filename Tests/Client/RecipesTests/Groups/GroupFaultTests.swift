@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Groups under cancellation, lost connections and expired sessions", .onServer, .live)
+@Suite("Groups under cancellation, lost connections and expired sessions", .virtual)
 struct GroupFaultTests {
     @Test("A join that is cancelled at any step leaves no member behind")
     func cancelled() async throws {
@@ -18,7 +19,7 @@ struct GroupFaultTests {
                 let group = Group(client, at: live.path)
                 let task = OneShot<Task<Void, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         let membership = try await trigger.observe { try await group.join(as: "a") }
                         await membership.leave()
@@ -106,6 +107,23 @@ struct GroupFaultTests {
             relay.drop()
             for member in members { await member.leave() }
             try await GroupTests.follow(&changes, until: [])
+        }
+    }
+
+    @Test("A member that leaves while it is rejoining has no node when `leave` returns")
+    func leavesDuringRejoin() async throws {
+        try await Live.run { live in
+            let recorder = ClientRecorder()
+            let (client, other) = (try await live.connect(options: recorder.options), try await live.connect())
+            for round in 0..<10 {
+                let member = try await Group(client, at: live.path).join(as: "\(round)")
+                let before = recorder.begun.values.count
+                async let deleted: Void = other.delete(member.path)
+                await recorder.begun.until { $0[before...].contains { $0.call.name.hasPrefix("create") } }
+                await member.leave()
+                #expect(try await client.exists(member.path) == nil, "round \(round)")
+                try await deleted
+            }
         }
     }
 }

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Groups", .onServer, .live)
+@Suite("Groups", .virtual)
 struct GroupTests {
     /// Follows until the members have these names and returns the last change.
     @discardableResult
@@ -23,7 +23,7 @@ struct GroupTests {
     /// Starts to join as `a` and returns when it waits for another node to go.
     static func joinBehindAnother(_ group: Group) async throws -> Task<Membership, any Error> {
         let waits = OneShot<Void>()
-        let joining = Task {
+        let joining = startTask {
             try await ClientStep.$observer.withValue({ if $0.hasPrefix("answer exists") { waits.fire(()) } }) {
                 try await group.join(as: "a")
             }
@@ -32,7 +32,8 @@ struct GroupTests {
         return joining
     }
 
-    @Test("A group's subscriber sees members join, update and leave, each time with the full member list")
+    @Test(
+        "A group's subscriber sees members join, update and leave, each time with the full member list", .alsoOnSockets)
     func life() async throws {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path + "/deep/g")
@@ -168,7 +169,7 @@ struct GroupTests {
         try await Live.run { live in
             let client = try await live.connect()
             let group = Group(client, at: live.path)
-            let work = Task {
+            let work = startTask {
                 try await group.withMembership(as: "a") { _ in
                     async let poked: Void = Live.poke(client)
                     try await Live.expire(client)

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Heartbeat monitors", .onServer, .live)
+@Suite("Heartbeat monitors", .virtual)
 struct HeartbeatMonitorTests {
     /// The next report in which this member's condition has changed.
     static func next(
@@ -38,7 +38,7 @@ struct HeartbeatMonitorTests {
         }
     }
 
-    @Test("A heartbeat monitor without timeouts reports a member as dead when its session expires")
+    @Test("A heartbeat monitor without timeouts reports a member as dead when its session expires", .alsoOnSockets)
     func expired() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -2,10 +2,11 @@ import ConclaveClient
 import ConclaveCore
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Ids at the end of a node's sequence numbers", .live)
+@Suite("Ids at the end of a node's sequence numbers", .virtual)
 struct IDExhaustionTests {
     @Test(
         "Ids fail with sequenceExhausted after the last sequence number, and no id is repeated",

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The nodes that lost sessions leave behind when they draw ids", .onServer, .live)
+@Suite("The nodes that lost sessions leave behind when they draw ids", .virtual)
 struct LeftoverIDTests {
     @Test("A session's first id removes the nodes of unfinished draws, but keeps recorded ids and other children")
     func sweep() async throws {

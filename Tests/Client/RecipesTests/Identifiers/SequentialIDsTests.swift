@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Sequential ids", .onServer, .live)
+@Suite("Sequential ids", .virtual)
 struct SequentialIDsTests {
     @Test(
-        "Concurrent tasks of several sessions draw distinct ids that increase within each task",
+        "Concurrent tasks of several sessions draw distinct ids that increase within each task", .alsoOnSockets,
         arguments: [
             SequentialIDs.Form.sequentialNodes(), .sequentialNodes(kept: true), .blocks(of: 1), .blocks(of: 7),
         ])

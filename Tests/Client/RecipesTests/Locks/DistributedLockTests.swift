@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Locks", .onServer, .live)
+@Suite("Locks", .virtual)
 struct DistributedLockTests {
     @Test("An uncontended lock takes at most three requests to acquire and release")
     func cost() async throws {
@@ -30,7 +30,7 @@ struct DistributedLockTests {
             let lock = DistributedLock(client, at: live.path, identity: "first")
             #expect(try await lock.contenders().isEmpty)
             let grant = try await lock.acquire()
-            let waiting = Task { try await DistributedLock(other, at: live.path, identity: "zweite").acquire() }
+            let waiting = startTask { try await DistributedLock(other, at: live.path, identity: "zweite").acquire() }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
             let list = try await lock.contenders()
             #expect(list.map(\.identity) == ["first", "zweite"])
@@ -55,7 +55,7 @@ struct DistributedLockTests {
             let node = try await stranger.create(live.path + "/7ac3__lock__", mode: .ephemeralSequential)
             let lock = DistributedLock(client, at: live.path)
             #expect(try await lock.tryAcquire() == nil)
-            let waiting = Task { try await lock.acquire() }
+            let waiting = startTask { try await lock.acquire() }
             try await Live.waitUntil(2, contendAt: live.path, with: stranger)
             try await stranger.delete(node.path)
             await (try await waiting.value).release()
@@ -104,7 +104,7 @@ struct DistributedLockTests {
             let client = try await live.connect()
             let lock = DistributedLock(client, at: live.path)
             let running = OneShot<Void>()
-            let work = Task {
+            let work = startTask {
                 try await lock.withLock { _ in
                     running.fire(())
                     try await OneShot<Void>().wait()
@@ -132,8 +132,8 @@ struct DistributedLockTests {
     func lostAfterRelease() async throws {
         try await Live.run { live in
             let grant = try await DistributedLock(try await live.connect(), at: live.path).acquire()
-            let waiting = Task { try await grant.lost() }
-            let cancelled = Task { try await grant.lost() }
+            let waiting = startTask { try await grant.lost() }
+            let cancelled = startTask { try await grant.lost() }
             cancelled.cancel()
             await #expect(throws: CancellationError.self) { try await cancelled.value }
             await grant.release()

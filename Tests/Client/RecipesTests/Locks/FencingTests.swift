@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Shows why locks need fencing. Each holder is paused between checking its lock and writing until its session has
 /// expired, as garbage collection or a suspended virtual machine could do. The holder writes when it wakes up.
-@Suite("Fencing of paused lock holders", .onServer, .live)
+@Suite("Fencing of paused lock holders", .virtual)
 struct FencingTests {
     /// What a resource has applied, and whether an older holder's write came after a newer one's.
     struct Resource {
@@ -40,7 +40,7 @@ struct FencingTests {
         for _ in 0..<rounds {
             let (paused, wake) = (OneShot<Void>(), OneShot<Void>())
             let client = try await live.connect()
-            let sleeper = Task.detached {
+            let sleeper = startTask {
                 let grant = try await DistributedLock(client, at: live.path + "/lock").acquire()
                 #expect(grant.isHeld)
                 paused.fire(())

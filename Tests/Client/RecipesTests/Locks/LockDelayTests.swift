@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Lock delays, and the ACLs of lock and election nodes", .onServer, .live)
+@Suite("Lock delays, and the ACLs of lock and election nodes", .virtual)
 struct LockDelayTests {
     @Test("The next holder waits for the lock delay after a session expiry, but not after a release")
     func lockDelay() async throws {
@@ -22,12 +22,12 @@ struct LockDelayTests {
             #expect(try await live.names(with: observer).count == 2)
             // A waiter respects the delay although it was not given one.
             let second = DistributedLock(observer, at: live.path)
-            let waiting = Task { try await second.acquire() }
+            let waiting = startTask { try await second.acquire() }
             try await Live.waitUntil(2, contendAt: live.path, with: observer)
-            let start = ContinuousClock.now
+            let start = TestClock.now
             try await Live.expire(first)
             let next = try await waiting.value
-            #expect(ContinuousClock.now - start >= delay)
+            #expect(TestClock.now - start >= delay)
             #expect(next.token > grant.token)
             #expect(next.isHeld)
             await next.release()
@@ -68,11 +68,11 @@ struct LockDelayTests {
             try await Live.expire(first)
             let client = try await live.connect()
             let second = DistributedLock(client, at: live.path)
-            let start = ContinuousClock.now
+            let start = TestClock.now
             var grant = try await second.tryAcquire()
             while grant == nil { grant = try await second.tryAcquire() }
             // By the server's clock, which counts in milliseconds.
-            #expect(ContinuousClock.now - start >= .milliseconds(150))
+            #expect(TestClock.now - start >= .milliseconds(150))
             await grant?.release()
             #expect(try await live.names(with: client).isEmpty)
             await lost.release()
@@ -89,10 +89,10 @@ struct LockDelayTests {
             let joint = MultiLock(client, at: paths)
             async let grant = joint.acquire()
             try await Live.waitUntil(2, contendAt: paths[1], with: client)
-            let start = ContinuousClock.now
+            let start = TestClock.now
             try await Live.expire(first)
             let next = try await grant
-            #expect(ContinuousClock.now - start >= delay)
+            #expect(TestClock.now - start >= delay)
             #expect(next.token > lost.token)
             await next.release()
             #expect(try await client.children(of: paths[1]).names.isEmpty)
@@ -122,7 +122,7 @@ struct LockDelayTests {
             async let next = election.campaign()
             try await Live.waitUntil(2, contendAt: live.path + "/election", with: client)
             // The hand-over leaves its record only if it passes another candidate.
-            let passed = Task { try await election.campaign() }
+            let passed = startTask { try await election.campaign() }
             defer { passed.cancel() }
             try await Live.waitUntil(3, contendAt: live.path + "/election", with: client)
             #expect(try await term.handOver(to: try await election.candidates()[1], within: .seconds(60)))
@@ -147,7 +147,7 @@ struct LockDelayTests {
             try await client.delete(grant.path)
             #expect(try await grant.lost() == .nodeRemoved)
             let waiter = DistributedLock(client, at: live.path, lockDelay: .seconds(500))
-            let waiting = Task { try await waiter.acquire() }
+            let waiting = startTask { try await waiter.acquire() }
             try await Live.waitUntil(1, contendAt: live.path, with: client)
             waiting.cancel()
             await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await waiting.value }

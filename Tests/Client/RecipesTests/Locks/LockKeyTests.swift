@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Node names for the keys of locks", .onServer, .live)
+@Suite("Node names for the keys of locks", .virtual)
 struct LockKeyTests {
     private static let uuid = "00000000-0000-4000-8000-000000000000"
     private static let awkward = [
@@ -52,7 +52,7 @@ struct LockKeyTests {
             #expect(keys.updateValue(Array(key.utf8), forKey: name) ?? Array(key.utf8) == Array(key.utf8), "\(name)")
             return name
         }
-        for _ in 0..<2_000 {
+        for _ in 0..<effort(500, full: 2_000) {
             var pieces: [String] = []
             for _ in 0..<Int.random(in: 0...3, using: &random) {
                 let limit: UInt32 = Bool.random(using: &random) ? 128 : 0x2_0000
@@ -87,7 +87,7 @@ struct LockKeyTests {
         try await Live.run { live in
             let client = try await live.connect()
             var grants: [LockGrant] = []
-            for key in Self.awkward + [String(repeating: "x", count: 1_100_000)] {
+            for key in Self.awkward + [String(repeating: "x", count: effort(1_100, full: 1_100_000))] {
                 let lock = DistributedLock(client, at: live.path + "/" + DistributedLock.nodeName(for: key))
                 grants.append(try #require(try await lock.tryAcquire()))
             }

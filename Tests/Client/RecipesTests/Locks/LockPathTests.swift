@@ -2,13 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Locks at nested, occupied and identical paths", .onServer, .live)
+@Suite("Locks at nested, occupied and identical paths", .virtual)
 struct LockPathTests {
     @Test("A lock is not blocked by nested locks whose names end in ten digits", arguments: [true, false])
     func numberedLocks(isTry: Bool) async throws {
@@ -51,27 +51,27 @@ struct LockPathTests {
     @Test("A task that holds a lock on one cluster may wait for the same path on another")
     func twoClusters() async throws {
         try await Live.run { live in
-            let other = try await ZooKeeperServer.startTemporary()
-            let (here, there) = (try await live.connect(), try await live.connect(to: other.connectString))
-            for order in [DistributedLock.Order.fair, .firstCome] {
-                let path = live.path + "/\(order)"
-                let far = DistributedLock(there, at: path, order: order)
-                let busy = try await far.acquire()
-                try await DistributedLock(here, at: path, order: order).withLock { _ in
-                    let isWaiting = OneShot<Void>()
-                    let task = Task {
-                        try await ClientStep.$observer.withValue({ step in
-                            if step.hasPrefix("answer exists") { isWaiting.fire(()) }
-                        }) { try await far.withLock { $0.isHeld } }
+            try await TestServer.run { other in
+                let (here, there) = (try await live.connect(), try await live.connect(to: other.connectString))
+                for order in [DistributedLock.Order.fair, .firstCome] {
+                    let path = live.path + "/\(order)"
+                    let far = DistributedLock(there, at: path, order: order)
+                    let busy = try await far.acquire()
+                    try await DistributedLock(here, at: path, order: order).withLock { _ in
+                        let isWaiting = OneShot<Void>()
+                        let task = startTask {
+                            try await ClientStep.$observer.withValue({ step in
+                                if step.hasPrefix("answer exists") { isWaiting.fire(()) }
+                            }) { try await far.withLock { $0.isHeld } }
+                        }
+                        try await isWaiting.wait()
+                        await busy.release()
+                        let isHeld = try await task.value
+                        #expect(isHeld)
                     }
-                    try await isWaiting.wait()
-                    await busy.release()
-                    let isHeld = try await task.value
-                    #expect(isHeld)
                 }
+                await there.close()
             }
-            await there.close()
-            await other.stop()
         }
     }
 }

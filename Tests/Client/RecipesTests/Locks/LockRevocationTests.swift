@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Revocation requests", .onServer, .live)
+@Suite("Revocation requests", .virtual)
 struct LockRevocationTests {
     @Test("A holder sees a revocation request in Curator's format, whether it listens before or after the request")
     func revocation() async throws {
@@ -15,7 +15,7 @@ struct LockRevocationTests {
             let other = Contenders(try await live.connect(), at: live.path)
             let lock = DistributedLock(client, at: live.path, identity: "me")
             let grant = try await lock.acquire()
-            let asked = Task { try await grant.revocationRequested() }
+            let asked = startTask { try await grant.revocationRequested() }
             let holder = try #require(try await other.list().first)
             #expect(!holder.isAskedToGiveUp)
             #expect(try await other.requestRevocation(of: holder))
@@ -36,8 +36,8 @@ struct LockRevocationTests {
             for recipe in [AnyRecipe.Kind.fair, .firstCome, .semaphore, .multiLock, .read] {
                 let path = live.path + "/" + recipe.rawValue
                 let grant = try #require(try await AnyRecipe(recipe, client, at: path).acquire() as? LockGrant)
-                let asked = Task { try await grant.revocationRequested() }
-                let cancelled = Task { try await grant.revocationRequested() }
+                let asked = startTask { try await grant.revocationRequested() }
+                let cancelled = startTask { try await grant.revocationRequested() }
                 cancelled.cancel()
                 await #expect(throws: CancellationError.self) { try await cancelled.value }
                 await grant.release()

@@ -1,16 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The safety guarantees S1 to S10 of locks", .onServer, .live)
+@Suite("The safety guarantees S1 to S10 of locks", .virtual)
 struct LockSafetyTests {
     @Test(
         "S1: a lock lets tasks of several sessions increment an unprotected counter without losing an update",
+        .alsoOnSockets,
         arguments: [DistributedLock.Order.fair, .firstCome])
     func exclusion(_ order: DistributedLock.Order) async throws {
         try await Live.run { live in
@@ -113,8 +114,8 @@ struct LockSafetyTests {
             let client = try await live.connect()
             let grant = try await DistributedLock(client, at: live.path).acquire()
             #expect(grant.isHeld)
-            #expect(grant.validUntil > .now)
-            #expect(grant.validUntil <= .now + client.sessionTimeout)
+            #expect(grant.validUntil > TestClock.now)
+            #expect(grant.validUntil <= TestClock.now + client.sessionTimeout)
             try await Live.expire(client)
             async let poked: Void = Live.poke(client)
             #expect(try await grant.lost() != nil)
@@ -151,7 +152,7 @@ struct LockSafetyTests {
                 try await lock.acquire(timeout: .milliseconds(30))
             }
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
-                try await lock.acquire(until: .now - .seconds(1))
+                try await lock.acquire(until: TestClock.now - .seconds(1))
             }
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
                 try await lock.withLock(timeout: .zero) { _ in }
@@ -192,11 +193,11 @@ struct LockSafetyTests {
         try await Live.run { live in
             let client = try await live.connect()
             let first = try await DistributedLock(client, at: live.path).acquire()
-            let middle = Task { [second = try await live.connect()] in
+            let middle = startTask { [second = try await live.connect()] in
                 try await DistributedLock(second, at: live.path).withLock { _ in }
             }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
-            let last = Task { [third = try await live.connect()] in
+            let last = startTask { [third = try await live.connect()] in
                 try await DistributedLock(third, at: live.path).withLock { _ in }
             }
             try await Live.waitUntil(3, contendAt: live.path, with: client)
@@ -214,7 +215,7 @@ struct LockSafetyTests {
         try await Live.run { live in
             let client = try await live.connect()
             let old = try await DistributedLock(client, at: live.path).acquire()
-            let next = Task { try await DistributedLock(client, at: live.path).acquire() }
+            let next = startTask { try await DistributedLock(client, at: live.path).acquire() }
             let other = try await live.connect()
             try await Live.waitUntil(2, contendAt: live.path, with: other)
             try await other.delete(old.path)
@@ -233,7 +234,7 @@ struct LockSafetyTests {
         try await Live.run { live in
             let client = try await live.connect()
             let path = OneShot<String>()
-            let work = Task {
+            let work = startTask {
                 try await DistributedLock(client, at: live.path).withLock { grant in
                     path.fire(grant.path)
                     // Only cancellation ends this body.
@@ -256,14 +257,14 @@ struct LockSafetyTests {
         try await Live.run { live in
             let leader = try await live.connect()
             let elected = OneShot<FencingToken>()
-            let first = Task {
+            let first = startTask {
                 try await MasterElection(leader, at: live.path).whileLeader { term in
                     elected.fire(term.token)
                     try await OneShot<Void>().wait()
                 }
             }
             let token = try await elected.wait()
-            let second = Task { [other = try await live.connect()] in
+            let second = startTask { [other = try await live.connect()] in
                 try await MasterElection(other, at: live.path).whileLeader { $0.token }
             }
             try await Live.expire(leader)

@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Multi-locks", .onServer, .live)
+@Suite("Multi-locks", .virtual)
 struct MultiLockTests {
     @Test("Multi-locks that name pairs of locks in every order neither deadlock nor overlap")
     func noDeadlock() async throws {
@@ -33,7 +33,9 @@ struct MultiLockTests {
         }
     }
 
-    @Test("A multi-lock excludes single locks and readers, has one token, and is lost when one of its nodes is")
+    @Test(
+        "A multi-lock excludes single locks and readers, has one token, and is lost when one of its nodes is",
+        .alsoOnSockets)
     func together() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -88,7 +90,7 @@ struct MultiLockTests {
             let (first, second) = (live.path + "/a", live.path + "/b")
             let busy = try await DistributedLock(client, at: first).acquire()
             let multi = MultiLock(try await live.connect(), at: [first, second])
-            let waiting = Task { try await multi.acquire() }
+            let waiting = startTask { try await multi.acquire() }
             try await Live.waitUntil(2, contendAt: first, with: client)
             let before = try #require(try await Contenders(client, at: second).list().first)
             try await client.delete(before.path)

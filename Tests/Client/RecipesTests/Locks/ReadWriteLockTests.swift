@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Read/write lock", .onServer, .live)
+@Suite("Read/write lock", .virtual)
 struct ReadWriteLockTests {
-    @Test("Readers share a read-write lock, and a writer excludes both readers and writers")
+    @Test("Readers share a read-write lock, and a writer excludes both readers and writers", .alsoOnSockets)
     func sharing() async throws {
         try await Live.run { live in
             let lock = ReadWriteLock(try await live.connect(), at: live.path)
@@ -68,7 +68,7 @@ struct ReadWriteLockTests {
         try await Live.run { live in
             let client = try await live.connect()
             let reading = try await ReadWriteLock(client, at: live.path).acquireRead()
-            let writer = Task { [other = try await live.connect()] in
+            let writer = startTask { [other = try await live.connect()] in
                 try await ReadWriteLock(other, at: live.path).acquireWrite()
             }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
@@ -85,9 +85,9 @@ struct ReadWriteLockTests {
             let lock = ReadWriteLock(client, at: live.path)
             let writing = try await lock.acquireWrite()
             let others = ReadWriteLock(try await live.connect(), at: live.path)
-            let reader = Task { try await others.acquireRead() }
+            let reader = startTask { try await others.acquireRead() }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
-            let writer = Task { try await others.acquireWrite() }
+            let writer = startTask { try await others.acquireWrite() }
             try await Live.waitUntil(3, contendAt: live.path, with: client)
             let reading = try await lock.downgrade(writing)
             #expect(!writing.isHeld)

@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Reentrant locks", .onServer, .live)
+@Suite("Reentrant locks", .virtual)
 struct ReentrantLockTests {
-    @Test("Nested scopes of a reentrant lock share one hold, which ends with the outermost scope")
+    @Test("Nested scopes of a reentrant lock share one hold, which ends with the outermost scope", .alsoOnSockets)
     func reentrant() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -78,7 +78,7 @@ struct ReentrantLockTests {
                 await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
                     try await lock.withLock(timeout: .milliseconds(10)) { _ in }
                 }
-                let cancelled = Task { try await lock.withLock { _ in } }
+                let cancelled = startTask { try await lock.withLock { _ in } }
                 cancelled.cancel()
                 await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await cancelled.value }
                 goOn.fire(())
@@ -96,7 +96,7 @@ struct ReentrantLockTests {
             let (inside, goOn) = (OneShot<Void>(), OneShot<Void>())
             let task = Shared<Task<Bool, any Error>?>(nil)
             try await lock.withLock { _ in
-                let running = Task {
+                let running = startTask {
                     try await lock.withLock { grant in
                         inside.fire(())
                         try await goOn.wait()

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Sequencers", .onServer, .live)
+@Suite("Sequencers", .virtual)
 struct SequencerTests {
     @Test(
         "A sequencer passed as text is valid during its hold and never afterwards, even if the lock is taken again",

@@ -1,15 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Upgradable read locks", .onServer, .live)
+@Suite("Upgradable read locks", .virtual)
 struct UpgradableReadLockTests {
-    @Test("An upgradable reader shares with earlier readers, blocks later ones, and upgrades when the earlier leave")
+    @Test(
+        "An upgradable reader shares with earlier readers, blocks later ones, and upgrades when the earlier leave",
+        .alsoOnSockets)
     func upgrade() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -19,13 +21,13 @@ struct UpgradableReadLockTests {
             let grant = try await lock.acquireUpgradableRead()
             #expect(grant.mode == .shared && grant.isHeld && reading.isHeld)
             #expect(try await other.tryAcquireRead() == nil)
-            let rival = Task { try await other.acquireUpgradableRead() }
+            let rival = startTask { try await other.acquireUpgradableRead() }
             try await Live.waitUntil(3, contendAt: live.path, with: client)
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
                 try await lock.upgrade(grant, timeout: .zero)
             }
             #expect(grant.isHeld && grant.mode == .shared)
-            let upgrading = Task { try await lock.upgrade(grant) }
+            let upgrading = startTask { try await lock.upgrade(grant) }
             await reading.release()
             try await upgrading.value
             #expect(grant.mode == .exclusive && grant.isHeld)
@@ -50,7 +52,7 @@ struct UpgradableReadLockTests {
             let other = try await live.connect()
             let lock = ReadWriteLock(client, at: live.path)
             let mine = try await lock.acquireUpgradableRead()
-            let behind = Task { try await ReadWriteLock(other, at: live.path).acquireRead() }
+            let behind = startTask { try await ReadWriteLock(other, at: live.path).acquireRead() }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
             let plain = try await lock.downgrade(mine)
             let reader = try await behind.value
@@ -59,7 +61,7 @@ struct UpgradableReadLockTests {
             // Behind the other one's reader.
             let again = try await lock.acquireUpgradableRead()
             let armed = OneShot<Void>()
-            let upgrading = Task {
+            let upgrading = startTask {
                 try await ClientStep.$observer.withValue({ step in
                     if step.hasPrefix("answer exists") { armed.fire(()) }
                 }) { try await lock.upgrade(again) }
@@ -78,7 +80,7 @@ struct UpgradableReadLockTests {
             let other = ReadWriteLock(try await live.connect(), at: live.path)
             let reading = try await other.acquireRead()
             let grant = try await lock.acquireUpgradableRead()
-            let upgrading = Task { try await lock.upgrade(grant) }
+            let upgrading = startTask { try await lock.upgrade(grant) }
             upgrading.cancel()
             await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await upgrading.value }
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Positions of waiters at locks and semaphores", .live, .onServer)
+@Suite("Positions of waiters at locks and semaphores", .virtual)
 struct WaiterPositionTests {
     enum Kind: CaseIterable {
         case write, multiLock, semaphore
@@ -34,7 +34,7 @@ struct WaiterPositionTests {
             for ahead in 1...3 {
                 let heard = Heard<[Int]>()
                 waiters.append(
-                    (Task { try await kind.acquire(try await live.connect(), live.path, heard).release() }, heard))
+                    (startTask { try await kind.acquire(try await live.connect(), live.path, heard).release() }, heard))
                 await heard.until { !$0.isEmpty }
                 #expect(heard.values.first == [ahead, ahead + 1])
             }
@@ -50,7 +50,7 @@ struct WaiterPositionTests {
         try await Live.run { live in
             let client = try await live.connect()
             let first = try await DistributedLock(client, at: live.path).acquire()
-            let second = Task { [other = try await live.connect()] in
+            let second = startTask { [other = try await live.connect()] in
                 try await DistributedLock(other, at: live.path).acquire()
             }
             try await Live.waitUntil(2, contendAt: live.path, with: client)
@@ -61,7 +61,7 @@ struct WaiterPositionTests {
                 if position.ahead == 2 { queued.fire(()) }
                 if position.ahead == 1 { moved.fire(()) }
             }
-            let third = Task { [other = try await live.connect()] in
+            let third = startTask { [other = try await live.connect()] in
                 try await DistributedLock(other, at: live.path).acquire(.never, report: report)
             }
             try await queued.wait()

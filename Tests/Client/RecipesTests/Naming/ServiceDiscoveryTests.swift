@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Service discovery", .onServer, .live)
+@Suite("Service discovery", .virtual)
 struct ServiceDiscoveryTests {
     struct Place: Codable, Hashable, Sendable { var zone: String }
 
@@ -66,7 +66,8 @@ struct ServiceDiscoveryTests {
         }
     }
 
-    @Test("A service directory follows registrations, updates and releases, and skips undecodable nodes")
+    @Test(
+        "A service directory follows registrations, updates and releases, and skips undecodable nodes", .alsoOnSockets)
     func directory() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -174,7 +175,7 @@ struct ServiceDiscoveryTests {
                         default: relay.loseNextAnswer()
                         }
                     }
-                    let attempt = Task {
+                    let attempt = startTask {
                         do {
                             let one = try await trigger.observe { try await services.register(Self.instance("1")) }
                             #expect(try await observer.instances(of: "orders") == [one.instance] || Task.isCancelled)

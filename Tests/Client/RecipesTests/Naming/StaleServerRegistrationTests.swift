@@ -4,6 +4,7 @@ import ConclaveServer
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 

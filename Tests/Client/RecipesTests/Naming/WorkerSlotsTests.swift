@@ -1,15 +1,15 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Worker slots", .onServer, .live)
+@Suite("Worker slots", .virtual)
 struct WorkerSlotsTests {
-    @Test("Workers get the lowest free slot numbers, and a released number is reused")
+    @Test("Workers get the lowest free slot numbers, and a released number is reused", .alsoOnSockets)
     func lowest() async throws {
         try await Live.run { live in
             let slots = WorkerSlots(try await live.connect(), at: live.path, count: 3, identity: "us")
@@ -72,7 +72,7 @@ struct WorkerSlotsTests {
                     let taken = isContended ? try await rival.acquire() : nil
                     let task = OneShot<Task<Void, any Error>>()
                     let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                    let attempt = Task {
+                    let attempt = startTask {
                         do {
                             try await trigger.observe { try await slots.acquire() }.release()
                         } catch let error as ZooKeeperError where error.code == .cancelled {

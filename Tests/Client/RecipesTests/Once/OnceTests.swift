@@ -1,23 +1,25 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Once", .live, .onServer)
+@Suite("Once", .virtual)
 struct OnceTests {
     private struct Failure: Error {}
 
-    @Test("Only one of five concurrent callers runs the work, none returns earlier, and a later call takes one request")
+    @Test(
+        "Only one of five concurrent callers runs the work, none returns earlier, and a later call takes one request",
+        .alsoOnSockets)
     func many() async throws {
         try await Live.run { live in
             let (steps, finish) = (Heard<String>(), OneShot<Void>())
             let client = try await live.connect()
             let calls = (0..<5).map { _ in
-                Task {
+                startTask {
                     let hasDone = try await Once(try await live.connect(), at: live.path).run { _ in
                         try await finish.wait()
                         steps.put("done")
@@ -49,7 +51,7 @@ struct OnceTests {
         try await Live.run { live in
             let (first, second) = (try await live.connect(), try await live.connect())
             let (begun, fails) = (OneShot<LockGrant>(), OneShot<Void>())
-            let call = Task {
+            let call = startTask {
                 try await Once(first, at: live.path).run { grant in
                     begun.fire(grant)
                     // It returns when it is cancelled, as if the work were done.
@@ -97,7 +99,7 @@ struct OnceTests {
     @Test("Once records its work as done even if the reply to that write is lost")
     func lostAnswer() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let once = Once(try await live.connect(to: relay.connectString), at: live.path)
             #expect(try await once.run { _ in relay.loseNextAnswer() })

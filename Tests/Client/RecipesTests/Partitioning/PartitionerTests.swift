@@ -1,9 +1,9 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
@@ -64,7 +64,7 @@ final class ShareJudge: Sendable {
     }
 }
 
-@Suite("Partitioners", .onServer, .live)
+@Suite("Partitioners", .virtual)
 struct PartitionerTests {
     static let shares = (0..<8).map { "s\($0)" }
 
@@ -73,7 +73,7 @@ struct PartitionerTests {
     > {
         let partitioner = Partitioner(
             client, at: live.path + "/p", member: member, shares: shares, settle: .milliseconds(5))
-        return Task { try await partitioner.run { share in try await judge.run(share, as: member) } }
+        return startTask { try await partitioner.run { share in try await judge.run(share, as: member) } }
     }
 
     /// Lets the connection fail and returns when there is another.
@@ -88,7 +88,9 @@ struct PartitionerTests {
             && (counts.max() ?? 0) - (counts.min() ?? 0) <= 1
     }
 
-    @Test("Shares are rebalanced with few moves as members join, leave and die, and never have two owners")
+    @Test(
+        "Shares are rebalanced with few moves as members join, leave and die, and never have two owners", .alsoOnSockets
+    )
     func life() async throws {
         try await Live.run { live in
             let judge = ShareJudge()
@@ -162,7 +164,7 @@ struct PartitionerTests {
             let client = try await live.connect()
             let partitioner = Partitioner(
                 client, at: live.path, member: "a", shares: Self.shares, settle: .seconds(3_600))
-            let run = Task { try await partitioner.run { _ in } }
+            let run = startTask { try await partitioner.run { _ in } }
             let other = try await live.connect()
             _ = try await other.ensurePath(live.path + "/members")
             var count = 0

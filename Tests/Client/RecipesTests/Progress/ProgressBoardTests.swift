@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Progress boards", .onServer, .live)
+@Suite("Progress boards", .virtual)
 struct ProgressBoardTests {
     static func follow(
         _ summaries: inout ProgressBoard.Summaries.AsyncIterator, until isRight: (ProgressSummary) -> Bool
@@ -17,7 +17,7 @@ struct ProgressBoardTests {
         }
     }
 
-    @Test("A progress board's subscriber sees workers start, report, finish, fail and get lost")
+    @Test("A progress board's subscriber sees workers start, report, finish, fail and get lost", .alsoOnSockets)
     func life() async throws {
         try await Live.run { live in
             let board = ProgressBoard(try await live.connect(), at: live.path, interval: .milliseconds(1))

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Dead letters of queues", .onServer, .live)
+@Suite("Dead letters of queues", .virtual)
 struct DeadLetterTests {
     @Test("A failing item becomes a dead letter after its last delivery, and an undecodable item at once")
     func deadLetters() async throws {
@@ -25,7 +25,7 @@ struct DeadLetterTests {
                 reported.change { $0.append(delivery.count) }
                 if delivery.count == 3 { lastReported.fire(()) }
             }
-            let consumer = Task {
+            let consumer = startTask {
                 try await queue.consume(pauses: .none, onFailure: report) { delivery in
                     guard delivery.item.number == 2 else {
                         counts.change { $0.append(delivery.count) }
@@ -59,7 +59,7 @@ struct DeadLetterTests {
             for number in 0..<total { try await queue.put(QueuedJob(number: number)) }
             let (tries, done) = (Shared(0), Shared<Set<Int>>([]))
             let isDone = OneShot<Void>()
-            let consumer = Task {
+            let consumer = startTask {
                 try await queue.consume(
                     concurrency: 2, pauses: .init(first: .milliseconds(40), longest: .milliseconds(400))
                 ) { delivery in

@@ -2,16 +2,18 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Queues against a server: order, bounds, claims, and what the nodes look like.
-@Suite("Queues", .onServer, .live)
+@Suite("Queues", .virtual)
 struct DistributedQueueTests {
-    @Test("A queue delivers typed and raw items in FIFO order, with the node names of ZooKeeper's own queue recipe")
+    @Test(
+        "A queue delivers typed and raw items in FIFO order, with the node names of ZooKeeper's own queue recipe",
+        .alsoOnSockets)
     func firstInFirstOut() async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -37,7 +39,7 @@ struct DistributedQueueTests {
     func manyOfBoth() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
-            let each = 60
+            let each = effort(20, full: 60)
             let taken = Shared<[Int]>([])
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for producer in 0..<6 {
@@ -69,7 +71,7 @@ struct DistributedQueueTests {
             let queue = DistributedQueue<String>(client, at: live.path)
             let lists = Shared(0)
             let takers = (0..<20).map { number in
-                Task {
+                startTask {
                     let taker = try await live.connect()
                     return try await ClientStep.$observer.withValue({ step in
                         if step == "send getChildren \(live.path)" { lists.change { $0 += 1 } }
@@ -103,7 +105,7 @@ struct DistributedQueueTests {
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
                 try await queue.put("d", timeout: .milliseconds(30))
             }
-            let waiting = Task { try await queue.put("d") }
+            let waiting = startTask { try await queue.put("d") }
             try await Live.waitUntil(1, contendAt: live.path + "-state/putters", with: client)
             #expect(try await queue.take() == "a")
             try await waiting.value
@@ -121,13 +123,13 @@ struct DistributedQueueTests {
             let other = DistributedQueue<String>(try await live.connect(), at: live.path)
             try await queue.put(contentsOf: ["a", "b"])
             let delivery = try await queue.receive()
-            let start = ContinuousClock.now
+            let start = TestClock.now
             try await delivery.giveBack(after: .milliseconds(100))
             await #expect(throws: ZooKeeperError.self) { try await delivery.finish() }
             // On a busy machine the time may be over already.
             let first = try await other.receive()
             let again = first.item == "b" ? try await other.receive() : first
-            #expect(again.item == "a" && again.count == 2 && ContinuousClock.now - start >= .milliseconds(100))
+            #expect(again.item == "a" && again.count == 2 && TestClock.now - start >= .milliseconds(100))
         }
     }
 
@@ -148,7 +150,7 @@ struct DistributedQueueTests {
             #expect(try await queue.tryTake() == "second")
             #expect(try await queue.tryTake() == nil)
             #expect(try await queue.tryReceive() == nil)
-            let waiting = Task { try await queue.receive() }
+            let waiting = startTask { try await queue.receive() }
             try await Live.waitUntil(1, contendAt: live.path + "-state/takers", with: client)
             try await Live.expire(other)
             let again = try await waiting.value

@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The cost of long queues", .onServer, .live)
+@Suite("The cost of long queues", .virtual)
 struct LongQueueCostTests {
     /// - Parameter prepare: fills a queue at a path with the second client, and returns what passes one item with the first.
     private func compare(
@@ -51,9 +51,10 @@ struct LongQueueCostTests {
         for _ in 0..<count / 100 { try await client.transaction(Array(repeating: item, count: 100)) }
     }
 
-    @Test("Taking from a FIFO queue of 5,000 items reads at most twice the bytes of a queue of 100")
+    @Test("Taking from a long FIFO queue reads at most twice the bytes of a queue of 100")
     func arrival() async throws {
-        try await compare(long: 5_000, items: 700) { client, other, path, length in
+        try await compare(long: effort(1_500, full: 5_000), items: effort(210, full: 700)) {
+            client, other, path, length in
             try await Self.fill(path, length, at: .atTheEnd, other)
             let (taker, putter) = (
                 DistributedQueue<String>(client, at: path), DistributedQueue<String>(other, at: path)

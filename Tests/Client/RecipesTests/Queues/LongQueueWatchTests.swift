@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// `Tests/Interop/run client` also runs these tests against Apache ZooKeeper 3.8 and 3.9 with each watch manager.
-@Suite("Long queues and the other watches of their session", .onServer, .live)
+@Suite("Long queues and the other watches of their session", .virtual)
 struct LongQueueWatchTests {
     private static let items = (0..<RecipeLimits.longListing.value + 44).map { "\($0)" }
 
@@ -17,7 +17,7 @@ struct LongQueueWatchTests {
     func refused(code: ZooKeeperError.Code) async throws {
         try await Live.run { live in
             let refuser = Refuser(with: code)
-            let relay = try LostConnectionTests.relay(refuser: refuser)
+            let relay = try Relay(refuser: refuser)
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
             refuser.refusePersistentWatches()

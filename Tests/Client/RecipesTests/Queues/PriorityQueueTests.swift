@@ -1,15 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Priority queues", .onServer, .live)
+@Suite("Priority queues", .virtual)
 struct PriorityQueueTests {
-    @Test("A priority queue delivers the lowest priority number first, even if negative, and ties in arrival order")
+    @Test(
+        "A priority queue delivers the lowest priority number first, even if negative, and ties in arrival order",
+        .alsoOnSockets)
     func priorities() async throws {
         try await Live.run { live in
             let client = try await live.connect()

@@ -3,11 +3,12 @@ import ConclaveCore
 import RecipeLayouts
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// A server's sequence counter stops at 2³¹ − 1. Queues throw an error before they reach that number.
-@Suite("Queues at the end of their sequence numbers", .live)
+@Suite("Queues at the end of their sequence numbers", .virtual)
 struct QueueExhaustionTests {
     private static let last = QueueItemName.lastSequence
     private static let exhausted = ZooKeeperError(.sequenceExhausted, path: "/q")

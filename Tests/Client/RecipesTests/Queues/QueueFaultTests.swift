@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Cancellation, lost connections and lost sessions at every suspension point of a queue: no item is lost or doubled.
-@Suite("Queues under cancellation, lost connections and expired sessions", .onServer, .live)
+@Suite("Queues under cancellation, lost connections and expired sessions", .virtual)
 struct QueueFaultTests {
     enum Operation: CaseIterable, Sendable { case put, boundedPut, take, consume }
 
@@ -33,7 +33,7 @@ struct QueueFaultTests {
         LostConnectionTests.Fault.allCases)
     func lostConnection(_ operation: Operation, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let observer = DistributedQueue<String>(try await live.connect(), at: live.path, deliveries: nil)
             let isPut = operation == .put || operation == .boundedPut
@@ -68,7 +68,7 @@ struct QueueFaultTests {
                 let queue = Self.queue(operation, client, live.path)
                 let task = OneShot<Task<Bool, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { try await Self.perform(operation, queue) }
                         return true
@@ -100,7 +100,7 @@ struct QueueFaultTests {
                 let queue = Self.queue(operation, client, live.path)
                 let task = OneShot<Task<Bool, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { try await Self.perform(operation, queue) }
                         return true
@@ -132,7 +132,7 @@ struct QueueFaultTests {
                 let queue = DistributedQueue<String>(client, at: live.path, limit: 1)
                 let task = OneShot<Task<Bool, any Error>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                let attempt = Task {
+                let attempt = startTask {
                     do {
                         try await trigger.observe { try await queue.put("second") }
                         return true
@@ -157,7 +157,7 @@ struct QueueFaultTests {
         arguments: [Operation.take, .consume], LostConnectionTests.Fault.allCases)
     func waiterDisconnected(_ operation: Operation, _ fault: LostConnectionTests.Fault) async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let judge = try await live.connect()
             let other = DistributedQueue<String>(judge, at: live.path)
@@ -191,8 +191,8 @@ struct QueueFaultTests {
                 let trigger = StepTrigger(at: step) {
                     do { try await Live.expire(client) } catch { Issue.record(error) }
                 }
-                let dying = Task { try await trigger.observe { try await Self.perform(operation, queue) } }
-                let waiting = Task { try await Self.perform(operation, behind) }
+                let dying = startTask { try await trigger.observe { try await Self.perform(operation, queue) } }
+                let waiting = startTask { try await Self.perform(operation, behind) }
                 try await other.put(contentsOf: ["a", "b"])
                 do {
                     try await dying.value
@@ -213,7 +213,7 @@ struct QueueFaultTests {
         arguments: [Operation.take, .consume])
     func leftUnanswered(_ operation: Operation) async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let client = try await live.connect()
             let observer = DistributedQueue<String>(client, at: live.path)
@@ -221,7 +221,7 @@ struct QueueFaultTests {
             try await client.ensurePath(live.path + "-state/claims")
             let queue = Self.queue(operation, try await live.connect(to: relay.connectString), live.path)
             let task = OneShot<Task<Void, any Error>>()
-            let attempt = Task {
+            let attempt = startTask {
                 try await ClientStep.$observer.withValue({ step in
                     if step.hasPrefix("send transaction") { relay.loseNextAnswer() }
                     guard step.hasPrefix("send sync") else { return }
@@ -244,7 +244,7 @@ struct QueueFaultTests {
     @Test("A claimed item is not delivered if the claim's reply is read only after the hold window has closed")
     func lateClaim() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let other = try await live.connect()
             try await DistributedQueue<String>(other, at: live.path).put("a")

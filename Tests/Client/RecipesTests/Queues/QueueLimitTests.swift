@@ -1,12 +1,12 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The limit of a queue", .onServer, .live)
+@Suite("The limit of a queue", .virtual)
 struct QueueLimitTests {
     private func queue(of count: Int32, made: Int32? = nil) -> Stat {
         Stat(

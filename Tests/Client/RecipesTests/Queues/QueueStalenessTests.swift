@@ -1,14 +1,14 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// A client must not act on what it has read of a queue once the queue has changed.
-@Suite("Stale knowledge of a queue's items", .onServer, .live)
+@Suite("Stale knowledge of a queue's items", .virtual)
 struct QueueStalenessTests {
     /// Does what the server does with an empty container, and puts new items under the old names.
     private static func renew(_ path: String, with items: [String], _ client: ZooKeeperClient) async throws {
@@ -140,7 +140,7 @@ struct QueueStalenessTests {
                 let queue = PriorityQueue<String>(client, at: live.path)
                 let task = OneShot<Task<Void, Never>>()
                 let trigger = StepTrigger(at: step) { try? await task.wait().cancel() }
-                task.fire(Task { _ = try? await trigger.observe { try await queue.take() } })
+                task.fire(startTask { _ = try? await trigger.observe { try await queue.take() } })
                 await task.outcome().value
                 await queue.waitUntilClean()
                 // The search goes on by itself; it needs fewer round trips than these.

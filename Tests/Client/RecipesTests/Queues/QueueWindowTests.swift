@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
+import TestLanes
 import Testing
 
 @testable import Recipes
@@ -50,11 +51,11 @@ struct QueueWindowTests {
         #expect(again.names.isEmpty && again.excluded.count == 3)
     }
 
-    @Test("Draining a queue takes at most 3 listings for 1,000 items and 50 listings for 65,000")
+    @Test("Draining a queue takes at most 3 listings for 1,000 items and 50 listings for a long queue")
     func longQueue() throws {
         var random = SeededRandom(seed: 3)
         var listings: [Int] = []
-        for total in [1_000, 65_000] {
+        for total in [1_000, effort(8_000, full: 65_000)] {
             var names = try (0..<total).map { try Self.name($0) }
             var window = QueueWindow(ordering: .arrival)
             var count = 0

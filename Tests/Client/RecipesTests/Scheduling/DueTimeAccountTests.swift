@@ -1,4 +1,5 @@
 import ConclaveCore
+import TestLanes
 import Testing
 
 @testable import Recipes
@@ -141,10 +142,10 @@ struct DueTimeAccountTests {
         }
     }
 
-    @Test("Under random pauses and timetable changes, each of over 10,000 due times is run, joined or skipped once")
+    @Test("Under random pauses and timetable changes, each due time is run, joined or skipped once")
     func ledger() throws {
         var total = (times: 0, changes: 0, pauses: 0, requests: 0)
-        for seed: UInt64 in 1...12 {
+        for seed in 1...effort(UInt64(3), full: 12) {
             var world = try World(seed: seed)
             for _ in 0..<700 { try world.step() }
             try world.finish()
@@ -168,7 +169,7 @@ struct DueTimeAccountTests {
             let answered = world.records.filter { $0.attempt <= 1 }.compactMap(\.request)
             #expect(answered == Array(1...world.requests), "seed \(seed)")
         }
-        #expect(total.times >= 10_000 && min(total.changes, total.pauses, total.requests) >= 200, "\(total)")
-        print("accounted for: \(total)")
+        #expect(total.times >= effort(2_500, full: 10_000), "\(total)")
+        #expect(min(total.changes, total.pauses, total.requests) >= effort(50, full: 200), "\(total)")
     }
 }

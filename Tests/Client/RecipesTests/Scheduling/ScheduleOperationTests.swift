@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Pausing, triggering, limiting and listing schedules", .onServer, .live)
+@Suite("Pausing, triggering, limiting and listing schedules", .virtual)
 struct ScheduleOperationTests {
     private struct Listener: ClientInstruments {
         let events = Heard<RecipeEvent>()
@@ -31,7 +31,7 @@ struct ScheduleOperationTests {
         var schedule = schedule
         let first = OneShot<Schedule.Status>()
         schedule.observer = { first.fire($0) }
-        Task { [schedule] in try await schedule.run(job) }
+        startTask { [schedule] in try await schedule.run(job) }
         return try await first.wait()
     }
 
@@ -45,7 +45,9 @@ struct ScheduleOperationTests {
         }
     }
 
-    @Test("A paused schedule starts only manually requested runs, and records its skipped times as one entry")
+    @Test(
+        "A paused schedule starts only manually requested runs, and records its skipped times as one entry",
+        .alsoOnSockets)
     func pause() async throws {
         try await Live.run { live in
             let (client, runs) = (try await live.connect(), Heard<Schedule.Run>())
@@ -55,7 +57,7 @@ struct ScheduleOperationTests {
             try await Schedule.pause(client, at: live.path)
             await first.close()
             let schedule = Schedule(try await live.connect(), at: live.path, try Timetable("@every 10ms"))
-            Task { try await schedule.run { runs.put($0) } }
+            startTask { try await schedule.run { runs.put($0) } }
             let paused = try await Self.status(client, live.path) { status in
                 status.runs.last.map { $0.outcome == .skipped && $0.dueMilliseconds > $0.firstDueMilliseconds } ?? false
             }
@@ -74,7 +76,7 @@ struct ScheduleOperationTests {
     @Test("runNow starts exactly one run when a reply is lost at any step")
     func lostRequest() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             let (client, runs) = (try await live.connect(), Heard<Schedule.Run>())
             let first = try await Self.serve(Schedule(client, at: live.path, try Timetable("@yearly"))) { runs.put($0) }

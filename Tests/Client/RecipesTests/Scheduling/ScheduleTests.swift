@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Schedules", .onServer, .live)
+@Suite("Schedules", .virtual)
 struct ScheduleTests {
     private static func schedule(_ client: ZooKeeperClient, _ path: String, attempts: Int = 1) throws -> Schedule {
         Schedule(
@@ -28,7 +28,7 @@ struct ScheduleTests {
     @Test("A schedule runs every due time exactly once when a reply is lost at any step")
     func lostAnswers() async throws {
         try await Live.run { live in
-            let relay = try LostConnectionTests.relay()
+            let relay = try Relay()
             defer { relay.stop() }
             var all: [Schedule.Run] = []
             for step in stride(from: 1, to: 22, by: 2) {
@@ -50,7 +50,7 @@ struct ScheduleTests {
     func interruption(_ attempts: Int) async throws {
         try await Live.run { live in
             let (client, began) = (try await live.connect(), OneShot<Schedule.Run>())
-            let doomed = Task {
+            let doomed = startTask {
                 try await Self.schedule(client, live.path).run { run in
                     began.fire(run)
                     try await OneShot<Void>().wait()

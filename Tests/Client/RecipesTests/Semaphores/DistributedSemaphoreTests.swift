@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Semaphore", .onServer, .live)
+@Suite("Semaphore", .virtual)
 struct DistributedSemaphoreTests {
     @Test("A client warns when more leases are held than its fixed limit allows", arguments: [1, 2])
     func otherLimit(held: Int) async throws {
@@ -24,7 +25,9 @@ struct DistributedSemaphoreTests {
         }
     }
 
-    @Test("Concurrent tasks of several sessions never hold more leases than the limit, and all get a lease")
+    @Test(
+        "Concurrent tasks of several sessions never hold more leases than the limit, and all get a lease",
+        .alsoOnSockets)
     func limit() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
@@ -77,7 +80,7 @@ struct DistributedSemaphoreTests {
             let first = try await semaphore.acquire()
             let other = DistributedSemaphore(
                 try await live.connect(), at: live.path + "/s", limitAt: limit, initially: 7)
-            let waiting = Task { try await other.acquire() }
+            let waiting = startTask { try await other.acquire() }
             try await Live.waitUntil(1, contendAt: live.path + "/s/locks", with: client)
             try await semaphore.setLimit(2)
             let second = try await waiting.value
@@ -142,7 +145,7 @@ struct DistributedSemaphoreTests {
             let semaphore = DistributedSemaphore(client, at: live.path, limit: 1, identity: "first")
             let lease = try await semaphore.acquire()
             let other = try await live.connect()
-            let waiting = Task {
+            let waiting = startTask {
                 try await DistributedSemaphore(other, at: live.path, limit: 1, identity: "second").acquire()
             }
             try await Live.waitUntil(1, contendAt: live.path + "/locks", with: client)
@@ -200,7 +203,7 @@ struct DistributedSemaphoreTests {
             let client = try await live.connect()
             let busy = try await DistributedSemaphore(client, at: live.path, limit: 1).acquire()
             let other = DistributedSemaphore(try await live.connect(), at: live.path, limit: 1)
-            let waiting = Task { try await other.acquire() }
+            let waiting = startTask { try await other.acquire() }
             let queue = live.path + "/locks"
             try await Live.waitUntil(1, contendAt: queue, with: client)
             let waiter = try #require(try await Contenders(client, at: queue).list().first)
@@ -224,7 +227,7 @@ struct DistributedSemaphoreTests {
             }
             try await semaphore.setLimit(0)
             let isWaiting = OneShot<Void>()
-            let waiting = Task {
+            let waiting = startTask {
                 try await ClientStep.$observer.withValue({ step in
                     if step.hasPrefix("answer exists") { isWaiting.fire(()) }
                 }) { try await semaphore.acquire() }

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import TestLanes
 import Testing
 
 /// Whole ensembles electing over a network with faults.
@@ -157,7 +158,7 @@ struct ElectionNetworkTests {
 
     @Test(
         "Under network faults each epoch has one leader, no acknowledged write is lost, and the servers converge",
-        arguments: 0..<24)
+        arguments: 0..<effort(4, full: 24))
     func faults(seed: Int) throws {
         var run = try Run(Self.ensembles[seed % Self.ensembles.count], seed: UInt64(seed))
         run.network.delay = seed % 3 == 0 ? 1...40 : 1...5

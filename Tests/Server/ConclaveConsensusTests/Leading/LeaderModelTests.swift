@@ -8,7 +8,7 @@ import Testing
 @Suite(.aside) struct LeaderModelTests {
     @Test(
         "Over faulty connections, committed proposals stay in a quorum of logs and all learners converge",
-        arguments: 0..<60)
+        arguments: UInt64(0)..<effort(12, full: 60))
     func history(seed: UInt64) throws {
         var model = try LeaderModel(seed: seed, voters: 3 + Int64(seed % 3), observers: Int64(seed % 2))
         for _ in 0..<1500 where !model.isOver { try model.step(faults: true) }

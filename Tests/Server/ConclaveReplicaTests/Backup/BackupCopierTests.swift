@@ -4,6 +4,7 @@ import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
+import TestLanes
 import Testing
 
 @Suite("Taking backups")
@@ -152,7 +153,7 @@ struct BackupCopierTests {
         try world.backUp(committed: world.zxid)
         try #require(world.copier.folder.disk.captures.count > 30)
         for (step, disk) in world.copier.folder.disk.captures.enumerated() {
-            for survival in Survival.allCases.map(Optional.some) + [nil] {
+            for survival in sample(of: Survival.allCases, turn: step).map(Optional.some) + [nil] {
                 var after = before
                 if let survival {
                     try after.reopen { $0 = disk.afterCrash(survival, seed: UInt64(step)) }

@@ -4,14 +4,16 @@ import ConclaveReplica
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
+import TestLanes
 import Testing
 
 @Suite("Restoring a backup to a point in time")
 struct BackupReaderTests {
-    @Test("Restores to 1,000 random points match the logged digests, and reuse no zxid or sequence number")
-    func thousandMoments() throws {
+    @Test("Restores to random points match the logged digests, and reuse no zxid or sequence number")
+    func randomMoments() throws {
         var (cuts, parts) = (0, 0)
-        for seed in UInt64(1)...40 {
+        let seeds = effort(10, full: 40)
+        for seed in 1...UInt64(seeds) {
             var random = SeededRandom(seed: seed)
             var world = try BackupWorld(epoch: 1)
             world.copier.partBytes = 0
@@ -33,7 +35,7 @@ struct BackupReaderTests {
                 #expect(tree.sessions.isEmpty && tree.ephemeralCount == 0, "seed \(seed)")
             }
         }
-        #expect(cuts > 40 && parts > cuts + 40)
+        #expect(cuts > seeds && parts > cuts + seeds)
     }
 
     private func step(_ world: inout BackupWorld, _ random: inout SeededRandom, _ cuts: inout Int) throws {

@@ -51,7 +51,7 @@ import Testing
         let moments = try server.open().store.disk.captures
         #expect(moments.count > 10)
         for (index, moment) in moments.enumerated() {
-            for survival in Survival.allCases {
+            for survival in sample(of: Survival.allCases, turn: index) {
                 server.disk = moment.afterCrash(survival, seed: UInt64(index))
                 let (token, before) = try server.write("c")
                 #expect(

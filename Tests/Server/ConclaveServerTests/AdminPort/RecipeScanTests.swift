@@ -104,7 +104,7 @@ import Testing
 
     @Test(
         "Many recipes are scanned in slices and paged, and a recipe beyond the limit is counted but not kept",
-        arguments: [0, 1])
+        arguments: effort([1], full: [0, 1]))
     func many(more: Int) {
         let limit = HTTPLimits.recipes.value
         let tree = tree((0..<(limit + more)).flatMap { ["/\(10_000 + $0)", "*/\(10_000 + $0)/lock"] })

@@ -10,14 +10,14 @@ package enum StopReason: Sendable, Equatable {
 }
 
 /// The state that the simulator keeps for a process, apart from the server or client itself.
-struct ProcessState: Sendable {
+package struct ProcessState: Sendable {
     /// Counts the starts of the process. Events that were scheduled for an earlier incarnation are ignored.
-    var incarnation: UInt32 = 0
+    package var incarnation: UInt32 = 0
     /// Whether the process is running.
-    var isUp = false
+    package var isUp = false
     /// Whether the machine has power. If it has, it refuses connections to a port on which no process listens.
     var isMachineUp = true
-    var pausedUntil: Int64 = 0
+    package var pausedUntil: Int64 = 0
     /// With ``Physics``: the time until which the process gets hardly any processor time, and the total time for which
     /// it has waited for a processor.
     var starvedUntil: Int64 = 0

@@ -54,7 +54,7 @@ extension Simulation {
     }
 
     /// Ends a process from outside, together with the other half of its replica if it is embedded.
-    mutating func kill(_ process: Int, powerLoss: Bool, survival: Survival, restartAt: Int64?) {
+    package mutating func kill(_ process: Int, powerLoss: Bool, survival: Survival, restartAt: Int64?) {
         end(process, powerLoss: powerLoss, survival: survival, restartAt: restartAt)
         guard let companion = companion(of: process) else { return }
         end(companion, powerLoss: powerLoss, survival: survival, restartAt: nil)

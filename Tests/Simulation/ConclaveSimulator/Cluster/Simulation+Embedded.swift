@@ -9,7 +9,7 @@ extension Simulation {
     }
 
     /// Starts a replica's server unless it is running, together with the client if the whole replica is down.
-    mutating func startReplica(of process: Int) {
+    package mutating func startReplica(of process: Int) {
         let server = process % options.servers
         let client = options.servers + server
         guard !world.processes[server].isUp else { return }

@@ -31,4 +31,13 @@ extension Simulation {
         clients[index] = client
         attend(options.servers + index)
     }
+
+    /// Whether the network drops what one process sends to another.
+    package func isCut(_ sender: Int, _ receiver: Int) -> Bool { world.reach.isCut(sender, receiver) }
+
+    /// Gives a stopped server an empty disk, and tells the checkers that its data is lost.
+    package mutating func replaceDisk(of server: Int) {
+        disks[server] = SimulatedDisk()
+        world.judge.damaged(server: server)
+    }
 }

@@ -65,7 +65,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         return report()
     }
 
-    mutating func begin() {
+    package mutating func begin() {
         for process in world.processes.indices {
             // Stagger the starts of the processes.
             let start = world.networkRandom.below(50_000_000)
@@ -80,7 +80,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
 
     /// Processes the next event.
     /// - Returns: whether there was an event.
-    mutating func step() -> Bool {
+    package mutating func step() -> Bool {
         guard let planned = world.queue.next() else { return false }
         eventCount += 1
         guard eventCount <= options.eventLimit else {

@@ -22,7 +22,7 @@ package struct World: Sendable {
     package var rollout: Rollout?
 
     var queue = EventQueue()
-    var processes: [ProcessState]
+    package internal(set) var processes: [ProcessState]
     /// The index of the process that is handling the current event.
     var current = 0
     /// Whether calls from the current process are ignored, because it is in the middle of a crash.

@@ -1,6 +1,6 @@
 /// Formats the command that reproduces a failed run.
 package struct ReplayCommand: Sendable {
-    /// The test that runs a single seed, as `swift test --filter` knows it.
+    /// The test that runs a single seed, as `--filter` knows it.
     package let filter: String
     /// The commit of the sources, or an empty string if it is unknown.
     package let commit: String
@@ -23,7 +23,7 @@ package struct ReplayCommand: Sendable {
             seed \(report.options.seed), profile \(profile), \(report.plan.faults.count) faults planned, \
             trace \(report.digest)
             again: \(source)\(Self.seedVariable)=\(report.options.seed) \(Self.profileVariable)=\(profile) \
-            swift test --filter \(filter)
+            .ci/test SweepTests --filter \(filter)
             """
     }
 }

@@ -26,13 +26,15 @@ package struct Trace: Sendable {
 package struct TraceDigest: Sendable, Equatable {
     package private(set) var value: UInt64 = 0x9E37_79B9_7F4A_7C15
 
+    package init() {}
+
     @inline(__always)
-    mutating func mix(_ number: UInt64) {
+    package mutating func mix(_ number: UInt64) {
         value = (value ^ number) &* 0xFF51_AFD7_ED55_8CCD
         value ^= value >> 32
     }
 
-    mutating func mix(_ bytes: [UInt8]) {
+    package mutating func mix(_ bytes: [UInt8]) {
         // Mix in eight bytes at a time, and then the remaining bytes.
         var offset = 0
         while offset + 8 <= bytes.count {

@@ -55,6 +55,9 @@ package struct EventQueue: Sendable {
 
     package var count: Int { heap.count }
 
+    /// The time of the earliest event.
+    package var nextTime: Int64? { heap.first?.time }
+
     package init() {}
 
     package mutating func plan(_ kind: Event.Kind, _ index: Int, stamp: UInt32, at time: Int64) {

@@ -5,8 +5,7 @@ import ConclaveSystem
 /// Stands in for the threads of one simulated process. The simulator runs the tasks of the client's program and the
 /// work of the client's event loop one job at a time.
 ///
-/// Jobs that are ready at the same time run in an order drawn from the seed, as threads might run them. Nothing runs
-/// between two events, so equal seeds give equal runs.
+/// The seed chooses the order of the jobs, and nothing runs between two events, so equal seeds give equal runs.
 ///
 /// This class is safe without locks, because only the thread that runs the simulation uses it.
 final class ClientProcess: TaskExecutor, @unchecked Sendable {
@@ -22,8 +21,7 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
     private var isRunning = false
     private var lastMoment = Instant.start
     private var lastWallTime = WallTime(milliseconds: 0)
-    private var jobs: [UnownedJob] = []
-    private var work = RingBuffer<@Sendable () -> Void>()
+    private var ready = RunQueue<UnownedJob>()
     private var sleepers: [Sleeper] = []
 
     /// A program that runs this many jobs for one event is assumed never to become idle.
@@ -61,14 +59,13 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
 
     private func run() {
         var count = 0
-        while !jobs.isEmpty || !work.isEmpty {
+        while !ready.isEmpty {
             count += 1
             guard count < Self.limit else { return world.fail("a client comes to rest", "more than \(count) steps") }
-            if jobs.isEmpty || !work.isEmpty && world.random.chance(perMille: 500) {
-                work.popFirst()?()
-            } else {
-                let next = jobs.count == 1 ? 0 : world.random.index(below: min(jobs.count, 4))
-                jobs.remove(at: next).runSynchronously(on: asUnownedTaskExecutor())
+            switch ready.next(using: &world.random) {
+            case .job(let job): job.runSynchronously(on: asUnownedTaskExecutor())
+            case .work(let work): work()
+            case nil: break
             }
         }
     }
@@ -88,13 +85,13 @@ final class ClientProcess: TaskExecutor, @unchecked Sendable {
 
     // MARK: From the program
 
-    func enqueue(_ job: consuming ExecutorJob) { jobs.append(UnownedJob(job)) }
+    func enqueue(_ job: consuming ExecutorJob) { ready.enqueue(UnownedJob(job)) }
 
     var now: Instant { isDead ? lastMoment : world.now }
     var wallTime: WallTime { isDead ? lastWallTime : world.wall }
 
     func submit(_ piece: @escaping @Sendable () -> Void) {
-        if isRunning { work.append(piece) } else { piece() }
+        if isRunning { ready.submit(piece) } else { piece() }
     }
 
     func sleep(until moment: Instant) async throws(CancellationError) {

@@ -104,8 +104,8 @@ private struct EchoClient: SimulatedClient {
             options.safetyMilliseconds = 5_000
             return options
         }
-        let report = sweep.run(0..<Replay.seedCount(orElse: 2))
-        expectKept(report, profile, filter: "EchoTests")
+        let report = sweep.run(0..<effort(1, full: 2))
+        #expect(report.failures.map(\.violation) == [])
         #expect(report.answeredWrites > report.runs * 50)
     }
 

@@ -34,23 +34,18 @@ struct ToolFixture: Sendable {
     /// Runs a command line.
     func run(_ words: String...) async -> Result { await run(words) }
 
-    func run(_ words: [String]) async -> Result {
-        let status = await Tool(context: context).run(words)
-        return Result(status: status, output: output.take(), errors: errors.take())
+    func run(_ words: [String]) async -> Result { await run(words, in: context) }
+
+    /// Runs a command line that gives up waiting for a recipe, but lets it wait for the server's answers.
+    func runPatiently(_ words: [String]) async -> Result {
+        var patient = context
+        patient.leastServerTimeout = .seconds(600)
+        return await run(words, in: patient)
     }
 
-    /// Runs a command line that gives up waiting, and repeats it up to five times if the server answered too late.
-    ///
-    /// Such a command spends only one second on finding out what it was waiting for, and `--timeout` also limits the
-    /// time to connect. A busy machine can exceed both limits.
-    func runUntilAnswered(_ words: [String]) async -> Result {
-        var result = await run(words)
-        for _ in 0..<5 {
-            let connectedTooLate = words.contains("--timeout") && result.status == ExitCode.unreachable
-            guard connectedTooLate || result.errors.hasSuffix("; no server answers\n") else { break }
-            result = await run(words)
-        }
-        return result
+    private func run(_ words: [String], in context: ToolContext) async -> Result {
+        let status = await Tool(context: context).run(words)
+        return Result(status: status, output: output.take(), errors: errors.take())
     }
 
     /// Repeats a command line until its result is the wanted one.

@@ -20,7 +20,8 @@ struct JobSupervisionTests {
         let tool = ToolFixture.executable
         var variables: [String: String?] = ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil]
         for (name, value) in environment { variables[name] = value }
-        return try ChildProcess(starter + [tool] + words, environment: variables, ownGroup: true)
+        return try ChildProcess(
+            starter + [tool] + words, environment: variables, ownGroup: true, output: ProductLog.file)
     }
 
     @Test(
@@ -169,7 +170,8 @@ struct JobSupervisionTests {
             // The command ends by the signal at once, its child only when the test allows it.
             let child =
                 "trap 'while ! test -e \"\(finished.path)\"; do sleep 0.01; done; exit' TERM; \(started.command) while :; do sleep 0.01; done"
-            let tool = try start(server, ["lock", "/l", "--", "sh", "-c", "sh -c \"$0\"; echo no", child])
+            let tool = try start(
+                server, ["lock", "/l", "--grace", "1h", "--", "sh", "-c", "sh -c \"$0\"; echo no", child])
             try await started.wait()
             tool.signal(.terminate)
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -184,7 +186,8 @@ struct JobSupervisionTests {
 
     @Test(
         "A `lock` process that is signalled while it waits removes its node and dies of that signal",
-        arguments: [Signal.interrupt, .terminate, .hangUp])
+        // A background job ignores SIGINT, and `nohup` ignores SIGHUP. The tool would inherit that from the tests.
+        arguments: [Signal.interrupt, .terminate, .hangUp].filter { !Signals.ignoredAtStart.contains($0) })
     func waiting(_ signal: Signal) async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -218,7 +221,9 @@ struct JobSupervisionTests {
     }
 
     #if os(Linux)
-    @Test("Ctrl-C on a terminal also ends a shell loop that runs `conclave lock`")
+    @Test(
+        "Ctrl-C on a terminal also ends a shell loop that runs `conclave lock`",
+        .enabled(if: !Signals.ignoredAtStart.contains(.interrupt)))
     func keys() async throws {
         try await withServer { server in
             let tool = ToolFixture.executable
@@ -245,7 +250,7 @@ struct JobSupervisionTests {
         defer { finished.remove() }
         // More than a pipe holds, so that the work waits for its reader. Nobody listens on port 1 of loopback.
         let script = "(seq 100000 && \(finished.command) true) | '\(tool)' progress report -s 127.0.0.1:1 /p a"
-        let shell = try ChildProcess(["sh", "-c", script], ownGroup: true)
+        let shell = try ChildProcess(["sh", "-c", script], ownGroup: true, output: ProductLog.file)
         #expect(await shell.wait() == .exited(code: 3))
         try await finished.wait()
     }

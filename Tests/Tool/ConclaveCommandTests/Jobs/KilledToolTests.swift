@@ -19,10 +19,11 @@ struct KilledToolTests {
         init(_ server: ZooKeeperServer, _ words: [String], script: String = "") async throws {
             let mark = StartMark()
             defer { mark.remove() }
-            let job = "\(script) echo $PPID > '\(mark.path)'; exec sleep 60"
+            let job = "\(script) echo $PPID > '\(mark.path)'; exec sleep 600"
             tool = try ChildProcess(
                 [ToolFixture.executable] + words + ["--session-timeout", "40s", "--", "sh", "-c", job],
-                environment: ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil], ownGroup: true)
+                environment: ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil], ownGroup: true,
+                output: ProductLog.file)
             guardian = try await mark.number()
         }
 
@@ -170,8 +171,7 @@ struct KilledToolTests {
             holder.tool.signal(.stop)
             kill(holder.guardian, signalToGuard)
             holder.tool.signal(.kill)
-            // The command would end by itself after a minute.
-            try await until(pollLimit: 5_000) { !Self.isRunning(command) }
+            try await until { !Self.isRunning(command) }
         }
     }
 

@@ -56,7 +56,7 @@ struct OutageToolTests {
         configuration.clientPort = first.port
         let servers = first.connectString
         let words = [
-            ["elect", "/m", "--repeat", "--grace", "0", "--", "sh", "-c", "echo elected; exec sleep 60"],
+            ["elect", "/m", "--repeat", "--grace", "0", "--", "sh", "-c", "exec sleep 60"],
             ["services", "register", "orders", "10.0.0.7:80", "--id", "7", "--timeout", "10s"],
             ["members", "join", "/g", "a", "--timeout", "10s"], ["commands", "follow", "/c", "a", "--oldest"],
             ["counter", "watch", "/n"],
@@ -68,7 +68,7 @@ struct OutageToolTests {
         let console = ToolFixture(server: servers)
         #expect(await console.run("commands", "publish", "/c", "one").status == 0)
         #expect(await console.run("counter", "add", "/n", "1").status == 0)
-        // The elected command writes to the output of the test process, so the test waits for its node instead.
+        // `elect` prints nothing when it wins, so the test waits for its node instead.
         let client = try await ZooKeeperClient.connect(to: servers)
         try await client.waitForChildren(1, of: "/m")
         await client.close()

@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Admission of lock attempts after an abandoned attempt", .onServer, .live)
+@Suite("Admission of lock attempts after an abandoned attempt", .virtual)
 struct AbandonedAttemptTests {
     @Test("While the servers do not answer, attempts that follow an abandoned one create no node")
     func noBacklog() async throws {
@@ -16,7 +17,7 @@ struct AbandonedAttemptTests {
             defer { relay.stop() }
             let lock = ReadWriteLock(client, at: live.path)
             relay.holdAnswers()
-            let first = Task { try await lock.acquireRead() }
+            let first = startTask { try await lock.acquireRead() }
             try await Live.waitUntil(1, contendAt: live.path, with: other)
             first.cancel()
             _ = await first.result
@@ -42,7 +43,7 @@ struct AbandonedAttemptTests {
             let lock = DistributedLock(client, at: live.path, order: .firstCome)
             await (try await lock.acquire()).release()
             relay.holdAnswers()
-            let first = Task { try await lock.acquire() }
+            let first = startTask { try await lock.acquire() }
             while try await live.names(with: other).isEmpty { try await other.sync() }
             first.cancel()
             _ = await first.result
@@ -67,7 +68,7 @@ struct AbandonedAttemptTests {
                     .init(.exclusiveLock, at: live.path, warningAs: nil), for: live.path, of: client, by: deadline)
             }
             let (started, resumed) = (OneShot<Void>(), OneShot<Void>())
-            let slow = Task {
+            let slow = startTask {
                 try await admit(nil)?.run {
                     started.fire(())
                     await resumed.outcome()

@@ -1,4 +1,5 @@
 import ConclaveCore
+import TestLanes
 import Testing
 
 @testable import Recipes
@@ -97,7 +98,9 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 200) == (timeout > 400 ? ["a", "b"] : []))
     }
 
-    @Test("A held-back call is passed over only in favour of a call with a later deadline", arguments: 1...20)
+    @Test(
+        "A held-back call is passed over only in favour of a call with a later deadline",
+        arguments: UInt64(1)...effort(5, full: 20))
     func laterDeadline(seed: UInt64) throws {
         var (random, control) = (SeededRandom(seed: seed), control(afterGiveUps: 8))
         var waiting: [(name: String, number: Int, deadline: Int64)] = []
@@ -142,7 +145,8 @@ struct AdmissionControlTests {
         #expect(admitted(by: &control, at: 401) == ["patient"])
     }
 
-    @Test("Every held-back call is either admitted or withdrawn exactly once", arguments: 1...20)
+    @Test(
+        "Every held-back call is either admitted or withdrawn exactly once", arguments: UInt64(1)...effort(2, full: 20))
     func accounting(seed: UInt64) {
         var random = SeededRandom(seed: seed)
         var control = control(afterGiveUps: 8)

@@ -2,10 +2,11 @@ import ConclaveCore
 import ConclaveSystem
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("OneShot signals", .live)
+@Suite("OneShot signals", .virtual)
 struct OneShotTests {
     @Test("A OneShot keeps its first value, and gives it to waiters that come before or after it fires")
     func firstWins() async throws {
@@ -20,11 +21,11 @@ struct OneShotTests {
     @Test("A cancelled waiter of a OneShot throws CancellationError, and the other waiters still get the value")
     func cancelled() async throws {
         let signal = OneShot<Int>()
-        let waiting = Task { try await signal.wait() }
-        let other = Task { try await signal.wait() }
+        let waiting = startTask { try await signal.wait() }
+        let other = startTask { try await signal.wait() }
         waiting.cancel()
         await #expect(throws: CancellationError.self) { try await waiting.value }
-        let late = Task {
+        let late = startTask {
             withUnsafeCurrentTask { $0?.cancel() }; return try await signal.wait()
         }
         await #expect(throws: CancellationError.self) { try await late.value }

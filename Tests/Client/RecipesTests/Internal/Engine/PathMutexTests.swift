@@ -2,12 +2,13 @@ import ConclaveClient
 import Synchronization
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
 /// Without this mutex, two cleanups of one client at one path can delete another client's node. The simulator found
 /// that with seed 309 of the profile `network`, with all recipes.
-@Suite("The mutex for cleanups at one path", .live)
+@Suite("The mutex for cleanups at one path", .virtual)
 struct PathMutexTests {
     private final class Owner: Sendable {
         private let state = Mutex((working: 0, most: 0))

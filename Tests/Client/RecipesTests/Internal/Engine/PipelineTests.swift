@@ -1,10 +1,10 @@
 import ConclaveClient
 import ConclaveCore
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("Pipelined requests", .onServer, .live)
+@Suite("Pipelined requests", .virtual)
 struct PipelineTests {
     @Test("Pipelined requests see the effects of earlier ones, and each fails independently")
     func order() async throws {
@@ -54,7 +54,7 @@ struct PipelineTests {
     func dropped() async throws {
         try await Live.run { live in
             let client = try await live.connect()
-            let code = await Task {
+            let code = await startTask {
                 withUnsafeCurrentTask { $0?.cancel() }
                 var pipeline = Pipeline(client)
                 let made = pipeline.create(live.path, [], mode: .persistent, acl: .open)
@@ -62,7 +62,7 @@ struct PipelineTests {
                 return await #expect(throws: ZooKeeperError.self) { try await made.value() }?.code
             }.value
             #expect(code == .cancelled)
-            await Task {
+            await startTask {
                 var pipeline = Pipeline(client)
                 _ = pipeline.watchExists(live.path)
                 await pipeline.send()

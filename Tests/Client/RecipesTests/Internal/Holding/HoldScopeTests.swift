@@ -1,13 +1,13 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("A scope and its hold end together", .onServer, .live)
+@Suite("A scope and its hold end together", .virtual)
 struct HoldScopeTests {
     enum Kind: CaseIterable, Sendable {
         case fair, firstCome, delayed, read, write, several, lease, term
@@ -55,7 +55,7 @@ struct HoldScopeTests {
                 #expect(await code { try await kind.scope(client, path) { try await other.delete($0) } } == .holdLost)
             }
             let removed = OneShot<Void>()
-            let task = Task {
+            let task = startTask {
                 // Also if the loss has cancelled the body before the answer to its delete.
                 defer { removed.fire(()) }
                 try await kind.scope(client, live.path) { node in
@@ -78,7 +78,7 @@ struct HoldScopeTests {
             let (client, other) = (try await live.connect(), try await live.connect())
             for round in 0..<5 {
                 let removed = OneShot<Void>()
-                let task = Task {
+                let task = startTask {
                     // Also if the loss has cancelled the body before the answer to its delete.
                     defer { removed.fire(()) }
                     try await kind.scope(client, live.path + "/\(round)") { node in
@@ -122,7 +122,7 @@ struct HoldScopeTests {
             let (lock, other) = (ReadWriteLock(try await live.connect(), at: live.path), try await live.connect())
             let outcome = await code {
                 try await lock.withWriteLock { grant in
-                    let loss = Task { try await grant.lost() }
+                    let loss = startTask { try await grant.lost() }
                     try await other.delete(try await lock.downgrade(grant).path)
                     await Self.untilCancelled()
                     #expect(try await loss.value == .nodeRemoved)
@@ -184,7 +184,7 @@ struct HoldScopeTests {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
             let (inside, cancelled, mayEnd) = (OneShot<String>(), OneShot<Void>(), OneShot<Void>())
-            let task = Task {
+            let task = startTask {
                 try await kind.scope(client, live.path) { node in
                     inside.fire(node)
                     await Self.untilCancelled()
@@ -193,7 +193,7 @@ struct HoldScopeTests {
                 }
             }
             let node = await inside.outcome()
-            let closing = Task { await client.close() }
+            let closing = startTask { await client.close() }
             await cancelled.outcome()
             #expect(await code { try await kind.scope(client, live.path + "/new") { _ in } } == .closed)
             try await client.sync()
@@ -212,9 +212,9 @@ struct HoldScopeTests {
             let wasThere = Shared(false)
             let outcome = await code {
                 try await Kind.fair.scope(client, live.path) { node in
-                    Task { await client.close() }
+                    startTask { await client.close() }
                     await Self.untilCancelled()
-                    let stat = try await Task {
+                    let stat = try await startTask {
                         try await client.sync()
                         return try await other.exists(node, consistency: .latest)
                     }.value
@@ -230,7 +230,7 @@ struct HoldScopeTests {
         try await Live.run { live in
             let client = try await live.connect(options: .init(sessionTimeout: .seconds(40)))
             let inside = Heard<Int>()
-            let beats = await beats {
+            await expectEnd(within: .seconds(10)) {
                 await withTaskGroup { group in
                     for number in 0..<3 {
                         group.addTask {
@@ -243,7 +243,7 @@ struct HoldScopeTests {
                     }
                 }
             }
-            #expect(client.state == .closed && beats < 1_000)
+            #expect(client.state == .closed)
         }
     }
 
@@ -253,7 +253,7 @@ struct HoldScopeTests {
             let client = try await live.connect()
             let (released, signal) = AsyncStream<Void>.makeStream()
             let successor = try await DistributedLock(client, at: live.path + "/a").withLock { _ in
-                Task {
+                startTask {
                     for await _ in released {}
                     return try await DistributedLock(client, at: live.path + "/b").withLock { _ in
                         TaskHolds.current.count

@@ -4,10 +4,11 @@ import ConclaveSystem
 import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("The validity of holds", .onServer, .live)
+@Suite("The validity of holds", .virtual)
 struct HoldValidityTests {
     enum Ending: CaseIterable { case release, removal, lapse, close }
 
@@ -19,7 +20,7 @@ struct HoldValidityTests {
 
     private func check(_ held: Held, through ending: Ending, _ live: Live) async throws {
         let (hold, client) = (held.hold, held.hold.client)
-        #expect(held.validUntil() > .now)
+        #expect(held.validUntil() > TestClock.now)
         switch ending {
         case .release: await hold.release()
         case .removal: try await live.connect().delete(hold.path)
@@ -29,7 +30,7 @@ struct HoldValidityTests {
         }
         _ = try await hold.waitForLoss()
         #expect(client.isHolding == (ending != .close))
-        #expect(held.validUntil() < .now - client.sessionTimeout)
+        #expect(held.validUntil() < TestClock.now - client.sessionTimeout)
     }
 
     @Test(
@@ -61,7 +62,7 @@ struct HoldValidityTests {
             let partitioner = Partitioner(
                 try await live.connect(), at: live.path, member: "a", shares: ["p0"], settle: .zero)
             let first = OneShot<LockGrant>()
-            let running = Task { try await partitioner.run { first.fire($0.grant) } }
+            let running = startTask { try await partitioner.run { first.fire($0.grant) } }
             defer { running.cancel() }
             let grant = try await first.wait()
             try await check(Held(hold: grant.hold) { grant.validUntil }, through: ending, live)
@@ -76,10 +77,12 @@ struct HoldValidityTests {
             _ = try await live.connect().createProtected(live.path + "/latch-", mode: .ephemeralSequential)
             let candidate = try await election.candidates()[1]
             let wasValid = Shared<Bool?>(nil)
-            let duringOffer = StepTrigger(at: 1) { wasValid.change { $0 = term.validUntil > .now || term.isLeading } }
+            let duringOffer = StepTrigger(at: 1) {
+                wasValid.change { $0 = term.validUntil > TestClock.now || term.isLeading }
+            }
             #expect(
                 try await !duringOffer.observe { try await term.handOver(to: candidate, within: .milliseconds(20)) })
-            #expect(wasValid.value == false && term.validUntil > .now)
+            #expect(wasValid.value == false && term.validUntil > TestClock.now)
         }
     }
 
@@ -90,7 +93,7 @@ struct HoldValidityTests {
         let other = try await live.connect()
         _ = try await other.createProtected(live.path + "/latch-", mode: .ephemeralSequential)
         let candidate = try #require(try await MasterElection(other, at: live.path).candidates().last)
-        let call = Task { try await term.handOver(to: candidate, within: .seconds(600)) }
+        let call = startTask { try await term.handOver(to: candidate, within: .seconds(600)) }
         while true {
             let look = try await other.watchChildren(of: live.path)
             if look.children.names.contains(where: HandOver.isOffer) { return call }
@@ -107,7 +110,7 @@ struct HoldValidityTests {
             call.cancel()
             await #expect(throws: ZooKeeperError.self) { try await call.value }
             await client.cleaner.waitUntilIdle()
-            #expect(term.isLeading && term.validUntil > .now)
+            #expect(term.isLeading && term.validUntil > TestClock.now)
             #expect(try await !live.names(with: client).contains(where: HandOver.isOffer))
         }
     }
@@ -126,7 +129,7 @@ struct HoldValidityTests {
                     { () async throws(ZooKeeperError) -> Bool in throw ZooKeeperError(.cancelled) },
                     afterError: { _ in _ = try? await withdrawn.wait() })
             }
-            #expect(!term.isLeading && !election.isLeader && term.validUntil < .now)
+            #expect(!term.isLeading && !election.isLeader && term.validUntil < TestClock.now)
             if isTaken { try await client.delete(term.path) }
             withdrawn.fire(())
             await client.cleaner.waitUntilIdle()
@@ -147,7 +150,7 @@ struct HoldValidityTests {
             let call = try await offerToDeafCandidate(term, live)
             defer { call.cancel() }
             #expect(try await !term.handOver(to: listed))
-            #expect(!term.isLeading && term.validUntil < .now)
+            #expect(!term.isLeading && term.validUntil < TestClock.now)
         }
     }
 
@@ -157,9 +160,9 @@ struct HoldValidityTests {
             let lock = ReadWriteLock(try await live.connect(), at: live.path)
             let write = try await lock.acquireWrite()
             let wasValid = Shared<Bool?>(nil)
-            let duringRequest = StepTrigger(at: 1) { wasValid.change { $0 = write.validUntil > .now } }
+            let duringRequest = StepTrigger(at: 1) { wasValid.change { $0 = write.validUntil > TestClock.now } }
             let read = try await duringRequest.observe { try await lock.downgrade(write) }
-            #expect(wasValid.value == false && read.validUntil > .now)
+            #expect(wasValid.value == false && read.validUntil > TestClock.now)
         }
     }
 
@@ -189,7 +192,7 @@ struct HoldValidityTests {
             #expect(ownError.underlying is Failure && !ownError.isUnavailable)
             let expired = try await error(after: { hold in
                 // The loss cancels the body, so the expiry runs in a task of its own.
-                try await Task {
+                try await startTask {
                     try await Live.expire(hold.client)
                     await Live.poke(hold.client)
                 }.value

@@ -1,19 +1,19 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Shortcuts for many tasks of one client at one lock", .onServer, .live)
+@Suite("Shortcuts for many tasks of one client at one lock", .virtual)
 struct LockShortcutTests {
     /// Starts a waiter, and returns when its node is there and watched.
     private func queue(
         _ lock: DistributedLock, _ observer: ZooKeeperClient, log: StepLog = StepLog()
     ) async throws -> Task<LockGrant, any Error> {
-        let task = Task { try await log.observe { try await lock.acquire() } }
+        let task = startTask { try await log.observe { try await lock.acquire() } }
         try await log.settle(at: 1, "answer exists", with: observer)
         return task
     }
@@ -52,7 +52,7 @@ struct LockShortcutTests {
 
     @Test(
         "A session that joins 300 waiters reads at most 2 KiB, and watches the last waiter",
-        .enabled(if: ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil))
+        .enabled(if: !LiveServer.isForeign))
     func longQueue() async throws {
         try await Live.run { live in
             let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
@@ -66,7 +66,9 @@ struct LockShortcutTests {
                 nodes.append(try await other.create(prefix, mode: .ephemeralSequential).path)
             }
             let (log, before) = (StepLog(), relay.answerBytes)
-            let waiter = Task { try await log.observe { try await DistributedLock(client, at: live.path).acquire() } }
+            let waiter = startTask {
+                try await log.observe { try await DistributedLock(client, at: live.path).acquire() }
+            }
             try await log.settle(at: 1, "answer exists \(nodes[299])-released", with: other)
             #expect(relay.answerBytes - before <= 2_048)
             // The one before it goes without a receipt.
@@ -87,7 +89,7 @@ struct LockShortcutTests {
             let first = try await DistributedLock(other, at: live.path).acquire()
             let (lock, sent) = (DistributedLock(client, at: live.path), StepLog())
             relay.holdAnswers()
-            let tasks = (0..<300).map { _ in Task { try await sent.observe { try await lock.withLock { _ in } } } }
+            let tasks = (0..<300).map { _ in startTask { try await sent.observe { try await lock.withLock { _ in } } } }
             try await Live.waitUntil(301, contendAt: live.path, with: other)
             if giveUp {
                 for task in tasks { task.cancel() }
@@ -127,7 +129,7 @@ struct LockShortcutTests {
             var readers: [(log: StepLog, task: Task<LockGrant, any Error>)] = []
             for number in 0..<40 {
                 let (log, lock) = (StepLog(), ReadWriteLock(clients[number % 2], at: live.path))
-                readers.append((log, Task { try await log.observe { try await lock.acquireRead() } }))
+                readers.append((log, startTask { try await log.observe { try await lock.acquireRead() } }))
                 try await log.settle(at: 1, "answer exists", with: clients[2])
             }
             await writer.release()
@@ -140,7 +142,7 @@ struct LockShortcutTests {
     func newSemaphore() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
-            for round in 0..<20 {
+            for round in 0..<effort(4, full: 20) {
                 let holders = Shared(0)
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     for number in 0..<12 {

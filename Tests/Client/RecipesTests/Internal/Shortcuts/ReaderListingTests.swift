@@ -1,17 +1,17 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
-import TestFixtures
 import TestLanes
 import Testing
+import VirtualTime
 
 @testable import Recipes
 
-@Suite("Listings of many readers", .onServer, .live)
+@Suite("Listings of many readers", .virtual)
 struct ReaderListingTests {
     @Test(
         "Readers of two sessions that alternate read at most 1 KiB each, and a writer still waits for all of them",
-        .enabled(if: ProcessInfo.processInfo.environment["CONCLAVE_TEST_SERVERS"] == nil))
+        .enabled(if: !LiveServer.isForeign))
     func readers() async throws {
         try await Live.run { live in
             let sessions = [try await live.connectCounted(), try await live.connectCounted()]
@@ -21,7 +21,9 @@ struct ReaderListingTests {
             for number in 0..<200 { grants.append(try await locks[number % 2].acquireRead()) }
             #expect(sessions.reduce(0) { $0 + $1.relay.answerBytes } / 200 <= 1_024)
             let (other, log) = (try await live.connect(), StepLog())
-            let writer = Task { try await log.observe { try await ReadWriteLock(other, at: live.path).acquireWrite() } }
+            let writer = startTask {
+                try await log.observe { try await ReadWriteLock(other, at: live.path).acquireWrite() }
+            }
             try await log.settle(at: 1, "answer exists", with: other)
             // The newest reader's listing showed only itself. Its release must not tell the writer that it is first.
             await grants.removeLast().release()

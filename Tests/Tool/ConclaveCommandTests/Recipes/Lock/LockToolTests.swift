@@ -66,24 +66,16 @@ struct LockToolTests {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
             let other = ToolFixture(server: server.connectString)
-            // A busy machine can delay the other client until the time is over. The test then uses a longer time.
-            let times: [Int] = [1_500, 6_000, 24_000]
-            for time in times {
-                let ended = StartMark()
-                defer { ended.remove() }
-                let start = ContinuousClock.now
-                async let running = tool.run(
-                    "lock", "/l", "--at-least", "\(time)ms", "--", "sh", "-c", ended.command + "exit 7")
-                try await ended.wait()
-                let refused = await other.run("lock", "/l", "--try", "--quiet", "--busy-status", "75", "--", "true")
-                let isLate = ContinuousClock.now - start >= Duration.milliseconds(time)
-                #expect(await running.status == 7)
-                #expect(ContinuousClock.now - start >= Duration.milliseconds(time))
-                #expect(await other.run("lock", "/l", "--try", "--", "true").status == 0)
-                if isLate, refused.status == 0, time != times.last { continue }
-                #expect(refused == .init(status: 75, output: "", errors: ""))
-                break
-            }
+            let ended = StartMark()
+            defer { ended.remove() }
+            let start = ContinuousClock.now
+            async let running = tool.run(
+                "lock", "/l", "--at-least", "1500ms", "--", "sh", "-c", ended.command + "exit 7")
+            try await ended.wait()
+            #expect(await other.run("lock", "/l", "--", "true").status == 0)
+            #expect(ContinuousClock.now - start >= .milliseconds(1_500))
+            #expect(await running.status == 7)
+            #expect(await other.run("lock", "/l", "--try", "--", "true").status == 0)
         }
     }
 
@@ -99,6 +91,9 @@ struct LockToolTests {
                 executable: ToolFixture.executable)
             let running = Task { await Tool(context: context).run(["lock", "/l", "--at-least", "1h", "--", "true"]) }
             try await until { errors.text.contains("keeping /l") }
+            let refused = await ToolFixture(server: server.connectString)
+                .run("lock", "/l", "--try", "--quiet", "--busy-status", "75", "--", "true")
+            #expect(refused == .init(status: 75, output: "", errors: ""))
             interrupts.deliver(15)
             #expect(ended.text == "15")
             let client = try await ZooKeeperClient.connect(to: server.connectString)
@@ -115,6 +110,7 @@ struct LockToolTests {
         try await withServer { server in
             let executable = ToolFixture.executable
             let tool = ToolFixture(server: server.connectString)
+            let silently = ["--", "sh", "-c", #"exec "$@" 2>/dev/null"#, "sh"]
             for (outer, inner, status) in [
                 (["lock", "/l"], ["lock", "/l"], 4), (["lock", "/l", "--shared"], ["lock", "/l", "--shared"], 0),
                 (["lock", "/l", "--shared"], ["lock", "/l", "--exclusive"], 4), (["lock", "/l"], ["lock", "/m"], 0),
@@ -122,18 +118,24 @@ struct LockToolTests {
                 (["semaphore", "/s", "-n", "1"], ["semaphore", "/s", "-n", "1"], 4),
                 (["semaphore", "/t", "-n", "2"], ["semaphore", "/t", "-n", "2"], 0),
             ] as [([String], [String], Int32)] {
-                let result = await tool.run(outer + ["--", executable] + inner + ["--", "true"])
+                let result = await tool.run(outer + silently + [executable] + inner + ["--", "true"])
                 #expect(result.status == status, "\(inner) under \(outer)")
             }
             // Deeper, and with something else in between.
-            let deep = ["lock", "/l", "--", executable, "lock", "/m", "--", executable, "lock", "/l", "--", "true"]
+            let deep =
+                ["lock", "/l"] + silently + [executable, "lock", "/m", "--", executable, "lock", "/l", "--", "true"]
             #expect(await tool.run(deep).status == 4)
         }
     }
 
     @Test("`lock` returns its command's status without waiting for the session timeout when the server is down")
     func releasedInOutage() async throws {
-        let server = try await ZooKeeperServer.startTemporary()
+        let folder = try TemporaryDirectory(prefix: "conclave-test")
+        defer { folder.remove() }
+        // The session outlasts the test's time limit, so a tool that waited for its end would fail the test.
+        var configuration = ServerConfiguration.temporary(dataDirectory: folder.path)
+        configuration.maximumSessionTimeoutMilliseconds = 3_600_000
+        let server = try await ZooKeeperServer.start(configuration)
         let tool = ToolFixture(server: server.connectString)
         let (started, finish) = (StartMark(), StartMark())
         defer {
@@ -141,14 +143,11 @@ struct LockToolTests {
             finish.remove()
         }
         let script = started.command + "while ! test -e '\(finish.path)'; do sleep 0.01; done; exit 7"
-        let running = Task { await tool.run("lock", "/l", "--session-timeout", "40s", "--", "sh", "-c", script) }
+        let running = Task { await tool.run("lock", "/l", "--session-timeout", "1h", "--", "sh", "-c", script) }
         try await started.wait()
         await server.stop()
-        let start = ContinuousClock.now
         finish.set()
         #expect(await running.value.status == 7)
-        // The session would have lasted for forty seconds.
-        #expect(ContinuousClock.now - start < .seconds(20))
     }
 
     @Test("`lock` gives its command the lock path and fencing token, and exits with the command's status")
@@ -174,7 +173,7 @@ struct LockToolTests {
             let node = try await client.create("/l/x-lock-", Array("other".utf8), mode: .ephemeralSequential)
             let failure = "conclave lock: the lock at /l was not acquired, held by other\n"
             for words in [["--try"], ["--timeout", "300ms"], ["--shared", "--try"]] {
-                let result = await tool.runUntilAnswered(["lock", "/l"] + words + ["--", "true"])
+                let result = await tool.runPatiently(["lock", "/l"] + words + ["--", "true"])
                 #expect(result == .init(status: 4, output: "", errors: failure))
             }
             let shown = await tool.run("inspect", "/l").output
@@ -194,7 +193,9 @@ struct LockToolTests {
     func lost() async throws {
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
-            for script in ["while :; do sleep 0.01; done", "trap '' TERM; while :; do sleep 0.01; done"] {
+            for script in [
+                "while :; do sleep 0.01; done 2>/dev/null", "trap '' TERM; while :; do sleep 0.01; done 2>/dev/null",
+            ] {
                 let tool = ToolFixture(server: server.connectString)
                 let started = StartMark()
                 defer { started.remove() }
@@ -220,7 +221,7 @@ struct LockToolTests {
             let tool = ToolFixture(server: server.connectString)
             let started = StartMark()
             defer { started.remove() }
-            let script = "trap 'exit 9' TERM; " + started.command + "while :; do sleep 0.01; done"
+            let script = "trap 'exit 9' TERM; " + started.command + "while :; do sleep 0.01; done 2>/dev/null"
             let running = Task { await tool.run("lock", "/l", "--", "sh", "-c", script) }
             try await started.wait()
             tool.interrupts.deliver(15)

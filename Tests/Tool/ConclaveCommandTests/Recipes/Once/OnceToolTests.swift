@@ -29,12 +29,12 @@ struct OnceToolTests {
                 ToolFixture(server: server.connectString), ToolFixture(server: server.connectString), StartMark()
             )
             defer { mark.remove() }
-            let script = #"trap 'exit 0' TERM; echo > "$0"; while :; do sleep 0.05; done"#
+            let script = #"trap 'exit 0' TERM; echo > "$0"; while :; do sleep 0.05; done 2>/dev/null"#
             let running = Task {
                 await tool.run("once", "/m", "--identity", "ann", "--", "sh", "-c", script, mark.path)
             }
             try await mark.lines(1)
-            let busy = await other.runUntilAnswered(["once", "/m", "--try", "--", "true"])
+            let busy = await other.runPatiently(["once", "/m", "--try", "--", "true"])
             #expect(busy.status == ExitCode.notAcquired && busy.errors.contains("held by ann"))
             #expect(await other.run("inspect", "/m").output.hasPrefix("/m: held by ann"))
             tool.interrupts.deliver(15)

@@ -94,7 +94,7 @@ struct QueueToolTests {
             defer { started.remove() }
             #expect(await tool.run("queue", "put", "/q", "stuck", "next").status == 0)
             let consumer = ToolFixture(server: server.connectString)
-            let script = "trap 'exit \(status)' TERM; \(started.command) while :; do sleep 0.01; done"
+            let script = "trap 'exit \(status)' TERM; \(started.command) while :; do sleep 0.01; done 2>/dev/null"
             async let consuming = consumer.run("queue", "consume", "/q", "--", "sh", "-c", script)
             try await started.wait()
             #expect(await tool.run("shell", "delete", "/q/qn-0000000000").status == 0)
@@ -127,7 +127,10 @@ struct QueueToolTests {
             let tool = ToolFixture(server: server.connectString)
             #expect(await tool.run("queue", "put", "/q", "first", "second").status == 0)
             // An item exceeds the limit only under a small stack limit, which this process cannot set for one test.
-            let consumer = ToolFixture(server: server.connectString, ["LARGE": String(repeating: "a", count: 8 << 20)])
+            // Linux limits each variable to 32 pages.
+            let consumer = ToolFixture(
+                server: server.connectString,
+                ["LARGE": String(repeating: "a", count: isLinux ? 32 * Int(getpagesize()) : 8 << 20)])
             #expect(await consumer.run("queue", "consume", "/q", "--deliveries", "1", "--", "true").status == 126)
             #expect(await tool.run("queue", "take", "/q-dead", "--try").output == "first")
             #expect(await tool.run("queue", "take", "/q", "--try").output == "second")

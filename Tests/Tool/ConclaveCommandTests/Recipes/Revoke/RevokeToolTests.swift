@@ -28,7 +28,7 @@ struct RevokeToolTests {
                 let tool = ToolFixture(server: server.connectString)
                 let started = StartMark()
                 defer { started.remove() }
-                let script = started.command + "while :; do sleep 0.01; done"
+                let script = started.command + "while :; do sleep 0.01; done 2>/dev/null"
                 let running = Task {
                     await tool.run(words + ["--revocable", "--identity", "me", "--", "sh", "-c", script])
                 }

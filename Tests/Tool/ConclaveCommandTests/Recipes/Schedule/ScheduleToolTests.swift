@@ -83,7 +83,7 @@ struct ScheduleToolTests {
             let serving = Task { await host.run(words + ["--drain", "5m", "--", "sh", "-c", script]) }
             if !isSchedule {
                 let propose = ["agree", "propose", "/d", "1", "x", "--to", "p", "-t", "5m", "--wait-timeout", "10ms"]
-                let result = await tool.runUntilAnswered(propose)
+                let result = await tool.runPatiently(propose)
                 #expect(result.status == 4 && result.errors.contains("not yet carried out by p"))
             }
             try await began.wait()

@@ -21,7 +21,7 @@ struct SemaphoreToolTests {
             let lease = try await DistributedSemaphore(client, at: "/s", limit: 2, identity: "other").acquire(
                 permits: 2)
             for words in [["--try"], ["--timeout", "300ms"], ["--permits", "2", "--try"]] {
-                let result = await tool.runUntilAnswered(["semaphore", "/s", "-n", "2"] + words + ["--", "true"])
+                let result = await tool.runPatiently(["semaphore", "/s", "-n", "2"] + words + ["--", "true"])
                 #expect(
                     result
                         == .init(

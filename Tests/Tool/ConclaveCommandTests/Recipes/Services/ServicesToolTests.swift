@@ -53,7 +53,7 @@ struct ServicesToolTests {
             let words = ["services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "4s"]
             let old = try ChildProcess(
                 ["/bin/sh", "-c", "exec \"$@\" > '\(output.path)'", "sh", ToolFixture.executable] + words,
-                environment: ["CONCLAVE_SERVER": server.connectString])
+                environment: ["CONCLAVE_SERVER": server.connectString], output: ProductLog.file)
             defer { if old.status == nil { old.signal(.kill) } }
             try await output.lines(1)
             old.signal(.stop)

@@ -13,7 +13,6 @@ import Testing
         let profile = try #require(FaultProfile.named(name))
         let sweep = ClusterSweep(profile, servers: .init(), clients: .init()) { seed in
             var options = SimulationOptions.drawn(seed: seed)
-            // Runs in debug builds too.
             options.safetyMilliseconds = 2_500
             return options
         }

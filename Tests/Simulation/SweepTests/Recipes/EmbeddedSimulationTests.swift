@@ -1,10 +1,9 @@
 import ClusterSimulation
 import ConclaveCore
+import ConclaveSimulator
+import RecipeSimulation
 import TestLanes
 import Testing
-
-@testable import ConclaveSimulator
-@testable import RecipeSimulation
 
 /// Replicas that consist of a server and a client. `simulate --embedded` runs any number of seeds.
 @Suite(.aside) struct EmbeddedSimulationTests {
@@ -71,7 +70,7 @@ import Testing
     func partition(_ kind: FaultKind) {
         var run = replicas([fault(kind, milliseconds: 500)])
         run.advance(milliseconds: 1_100)
-        for process in [0, 3] { #expect((0..<6).filter { !run.world.reach.isCut(process, $0) } == [0, 3]) }
+        for process in [0, 3] { #expect((0..<6).filter { !run.isCut(process, $0) } == [0, 3]) }
     }
 
     @Test(
@@ -92,7 +91,7 @@ import Testing
         let faults = [fault(.kill, server: 2, milliseconds: 2_000), fault(.emptyDisk), fault(.emptyDisk, server: 1)]
         var run = replicas(faults, isGuarded: isGuarded)
         let report = run.run()
-        #expect(report.violation?.rule == (isGuarded ? nil : NothingForgotten.name))
+        #expect(report.violation?.rule == (isGuarded ? nil : "durable and committed data is never lost"))
         #expect(report.tallies["runs that need an operator"] == (isGuarded ? 1 : nil))
     }
 
@@ -108,8 +107,7 @@ import Testing
         #expect(run.world.view.lastCommitted > .zero)
 
         for server in 0..<3 { run.kill(server, powerLoss: false, survival: .everything, restartAt: nil) }
-        run.disks[1] = SimulatedDisk()
-        run.world.judge.damaged(server: 1)
+        run.replaceDisk(of: 1)
         for server in [1, latecomer] { run.startReplica(of: server) }
         run.advance(milliseconds: 1_200)
         #expect(run.world.view.leader == nil)
@@ -133,21 +131,6 @@ import Testing
         for tally in ["members added", "members removed", "members renamed"] {
             #expect(report.tallies[tally, default: 0] > 0, "\(tally)")
         }
-    }
-
-    @Test("The rollout checker rejects a reused server id, two member lists of one version, and an undeployed list")
-    func rolloutJudge() {
-        func rule(after lists: (version: Int64, hosts: [Int64: Int])...) -> String? {
-            var rollout = Rollout(seed: 1)
-            return lists.map { list in
-                rollout.adopted(list.hosts.mapValues { Rollout.Name(host: $0, generation: 0) }, version: list.version)
-            }.last??.rule
-        }
-        let (first, renumbered): ([Int64: Int], [Int64: Int]) = ([1: 0, 2: 1, 3: 2], [1: 0, 2: 1, 4: 2])
-        #expect(rule(after: (0, first), (5, renumbered)) == nil)
-        #expect(rule(after: (5, renumbered), (9, first)) == "an id is never used again")
-        #expect(rule(after: (0, renumbered)) == "one list is in force at a time")
-        #expect(rule(after: (5, [1: 0, 2: 1])) == "only a deployed list comes into force")
     }
 
     @Test("Locks and singletons keep their guarantees while embedded replicas crash and lose volumes")

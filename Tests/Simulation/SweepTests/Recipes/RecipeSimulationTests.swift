@@ -40,7 +40,7 @@ import Testing
     func sessions() throws {
         let profile = try #require(FaultProfile.named("absences"))
         let sweep = RecipeSweep.recipes(profile, families: [.lock, .group, .services])
-        // The gate runs all of these seeds with the optimised simulator.
+        // The stage `simulations` runs all of these seeds.
         let hasReplacedSession = (1...16 as ClosedRange<UInt64>).contains { seed in
             let report = sweep.run(seed...seed)
             #expect(report.failures.isEmpty, "seed \(seed)")

@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// Debugging relies on two properties: equal seeds give equal runs, and a failure can be replayed.
-@Suite(.aside) struct SweepTests {
+@Suite(.aside) struct ReplayTests {
     private static func sweep(_ profile: FaultProfile, _ bug: PlantedBug? = nil) -> ClusterSweep {
         ClusterSweep(profile, servers: .init(planted: bug), clients: .init(planted: bug)) { seed in
             var options = SimulationOptions.drawn(seed: seed)

@@ -37,6 +37,7 @@ final class ConfigurationBackup: Sendable {
     private let file: String
     private let path: String
     private let sessions: any SessionSource
+    private let executor = AmbientRuntime.executor
     private let state = Mutex(State())
 
     /// Creates the backup of the value at `path`. Failures are reported to the instruments of `sessions`.
@@ -83,7 +84,6 @@ final class ConfigurationBackup: Sendable {
     func setAside(warns: Bool) { start(.setAside(warns: warns)) }
 
     private func start(_ job: Job) {
-        let executor = sessions.runtime.executor
         state.withLock { state in
             state.waiting = job
             guard state.writer == nil else { return }

@@ -20,4 +20,7 @@ package struct AmbientRuntime: Sendable {
     package static var random: any RandomNumberGenerator {
         if let replacement { RuntimeRandom(replacement.make()) } else { SystemRandomNumberGenerator() }
     }
+
+    /// The executor for tasks that belong to no session, or `nil` for Swift's default executor.
+    package static var executor: (any TaskExecutor)? { replacement?.make().executor }
 }

@@ -68,7 +68,7 @@ struct VirtualTimeTests {
                 throw ZooKeeperError(.noNode)
             }
         }
-        let command = #"swift test --filter 'ConclaveClientTests.VirtualTimeTests/replay\('"#
+        let command = #" --filter 'ConclaveClientTests.VirtualTimeTests/replay\('"#
         #expect(issues.count == 2 && issues.allSatisfy { $0.contains("CONCLAVE_TEST_SEED=") && $0.hasSuffix(command) })
     }
 }

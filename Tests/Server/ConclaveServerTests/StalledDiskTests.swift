@@ -6,7 +6,7 @@ import Testing
 
 @testable import ConclaveServer
 
-/// Real servers whose disks stand still. A tick has 100 ms, syncLimit is 20 ticks.
+/// Real servers whose disks stand still. A tick has 100 ms, syncLimit is 50 ticks.
 @Suite("Stalled disks", .live)
 struct StalledDiskTests {
     /// Writes of 100 KB each, several at a time.
@@ -23,7 +23,7 @@ struct StalledDiskTests {
     @Test("An observer with a stalled disk buffers a bounded number of bytes, and catches up when the disk resumes")
     func observer() async throws {
         let configure: @Sendable (inout ServerConfiguration) -> Void = {
-            // On a busy machine, so many writes can hold up the healthy servers for longer than the usual 20 ticks.
+            // On a busy machine, so many writes can hold up the healthy servers for longer than the usual 50 ticks.
             $0.ensemble?.syncLimitTicks = 100
             // In a debug build, the digests of so much data would take most of the test's time limit.
             $0.digestEnabled = false

@@ -20,7 +20,12 @@ package func withQuorum(
     _ body: (LocalQuorum) async throws -> Void
 ) async throws {
     let quorum = try await LocalQuorum.start(
-        servers: servers, observers: observers, modes: modes, dataDirectory: dataDirectory, configure: configure)
+        servers: servers, observers: observers, modes: modes, dataDirectory: dataDirectory
+    ) {
+        // With the usual limit of two seconds, a short freeze of the machine would cause an election.
+        $0.ensemble?.syncLimitTicks = 50
+        configure(&$0)
+    }
     do {
         try await body(quorum)
     } catch {

@@ -1,6 +1,6 @@
 import Foundation
 
-private let isFull = ProcessInfo.processInfo.environment["CONCLAVE_TEST_EFFORT"] == "full"
+private let isFull = ProcessInfo.processInfo.environment["CONCLAVE_TEST_EFFORT"]?.lowercased() == "full"
 
 /// Chooses how many seeds or cases a test tries. `swift test` takes a sample, and the deep stage `full-tests` sets
 /// `CONCLAVE_TEST_EFFORT=full` to try all of them.

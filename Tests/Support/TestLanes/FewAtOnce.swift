@@ -32,6 +32,20 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     ) async throws {
         guard testCase != nil, !Self.hasPlace else { return try await function() }
         ProductLog.takeWarnings()
+        let annotation = IssueHandlingTrait.compactMapIssues { issue in
+            var issue = issue
+            issue.comments.append("This test ran in real time. The product's warnings are in \(ProductLog.path)")
+            return issue
+        }
+        try await annotation.provideScope(for: test, testCase: testCase) {
+            // A failed `#require` has already recorded its issue.
+            guard let error = await run(test, function), !(error is ExpectationFailedError) else { return }
+            Issue.record(error, sourceLocation: test.sourceLocation)
+        }
+    }
+
+    /// Waits for a place, runs the test there, and returns the error that it threw.
+    private func run(_ test: Test, _ function: @concurrent @Sendable () async throws -> Void) async -> (any Error)? {
         await Self.turnstile.enter()
         // The first tests get their places while thousands of others still wait to start, which takes minutes on a slow
         // machine. Yielding lets those start first, so that their time does not count towards this test's limit.
@@ -45,7 +59,7 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
             }
         }
         await Self.turnstile.leave()
-        if let failure { throw failure }
+        return failure
     }
 
     private enum End: Sendable {

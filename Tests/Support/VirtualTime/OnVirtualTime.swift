@@ -34,7 +34,10 @@ package struct OnVirtualTime: SuiteTrait, TestTrait, TestScoping {
     /// Runs the test with one seed, and adds the command that replays the run to each issue.
     private func passes(_ test: Test, _ testCase: Test.Case?, seed: UInt64, _ function: Body) async -> Bool {
         let name = test.id.nameComponents.joined(separator: "/").prefix { $0 != "(" }
-        let replay = "CONCLAVE_TEST_SEED=\(seed) swift test --filter '\(test.id.moduleName).\(name)\\('"
+        let command = TestSettings.current.isPartialBuild ? ".ci/test \(test.id.moduleName)" : "swift test"
+        let replay =
+            effort("", full: "CONCLAVE_TEST_EFFORT=full ")
+            + "CONCLAVE_TEST_SEED=\(seed) \(command) --filter '\(test.id.moduleName).\(name)\\('"
         let failure = OneShot<Void>()
         let annotation = IssueHandlingTrait.compactMapIssues { issue in
             var issue = issue

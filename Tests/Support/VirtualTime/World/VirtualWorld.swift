@@ -85,6 +85,9 @@ package final class VirtualWorld: @unchecked Sendable {
             fail(stuckReport)
             test.cancel()
             scheduler.endAll()
+            await withWatchdog(for: "that is stuck and ignores its cancellation", limit: .seconds(60)) {
+                _ = await test.result
+            }
         }
         var error: (any Error)?
         if case .failure(let thrown) = await test.result { error = thrown }
@@ -104,7 +107,9 @@ package final class VirtualWorld: @unchecked Sendable {
         let waits = scheduler.unfinished + sessions.compactMap(\.unfinished) + servers.flatMap(\.watches)
         let heading =
             "the test is stuck after \(scheduler.elapsed.components.seconds) s of virtual time and \(scheduler.steps) steps"
-        guard !waits.isEmpty else { return heading + "; it waits for no request, watch, task or helper of the tests" }
+        guard !waits.isEmpty else {
+            return heading + "; no request, watch or helper is pending, so it may wait for another thread"
+        }
         var seen: Set<String> = []
         let distinct = waits.filter { seen.insert($0).inserted }
         return ([heading + ", and these are unfinished:"] + distinct.prefix(40)).joined(separator: "\n  ")

@@ -26,6 +26,8 @@ struct ReentrantLockTests {
                     #expect(outer.isHeld)
                     _ = await #expect(throws: ZooKeeperError.self) { try await lock.acquire() }
                 }
+                // The refused acquire removes its node in the background.
+                await lock.waitUntilClean()
                 #expect(try await lock.contenders().isEmpty)
                 // Another task tree waits its turn.
                 let held = try await lock.acquire()

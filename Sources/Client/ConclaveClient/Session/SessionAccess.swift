@@ -24,8 +24,6 @@ package struct SessionAccess: Sendable {
         var options = options
         options.resume = ticket
         // Errors can be ignored, because the session has then either ended already or will time out.
-        try? await ZooKeeperClient.connect(
-            to: servers, options: options, on: runtime ?? AmbientRuntime.current().make()
-        ).close()
+        try? await ZooKeeperClient.connect(to: servers, options: options, on: runtime ?? SystemRuntime()).close()
     }
 }

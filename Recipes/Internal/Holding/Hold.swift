@@ -340,6 +340,9 @@ package final class Hold: Sendable {
             if error.code == .noNode, error.path != marker {
                 noteRemoval()
                 if marker == nil { return }
+            } else if error.path == path, !error.isOutcomeUnknown {
+                // The servers have refused the delete itself, and would refuse it again without the receipt.
+                throw error
             }
         }
         let removal = HoldRemoval(nodes: nodes, rule: removal, token: token, marker: marker)

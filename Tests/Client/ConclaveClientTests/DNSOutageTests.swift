@@ -14,7 +14,7 @@ struct DNSOutageTests {
         "While DNS is down, a session fails over to a server that it has never used, and logs a warning",
         arguments: [true, false])
     func failover(lookupsHang: Bool) async throws {
-        let quorum = try await LocalQuorum.start(servers: 3)
+        let quorum = try await LocalQuorum.start(servers: 3) { $0.tolerateFreezes() }
         let ports = quorum.connectString.split(separator: ",").compactMap { $0.split(separator: ":").last }
         let servers = ports.enumerated().map { "zk\($0 + 1):\($1)" }
         let (isDown, resolved, recorder) = (OneShot<Void>(), Heard<String>(), ClientRecorder())

@@ -14,7 +14,7 @@ struct LocalQuorumTests {
 
     @Test("A local quorum serves on every server once it has started, and removes its files when it stops")
     func startAndStop() async throws {
-        let quorum = try await LocalQuorum.start()
+        let quorum = try await LocalQuorum.start { $0.tolerateFreezes() }
         #expect(quorum.servers == [1, 2, 3] && quorum.running == [1, 2, 3])
         #expect(quorum.connectString.split(separator: ",").count == 3)
         let leader = try #require(quorum.leader)

@@ -12,7 +12,10 @@ struct ServerEventTests {
     @Test("Members emit events when they look for a leader, lead, follow, lose their leader and stop")
     func ensemble() async throws {
         let heard = Heard<ServerEvent>()
-        let quorum = try await LocalQuorum.start(configure: { $0.onEvent = { heard.put($0) } })
+        let quorum = try await LocalQuorum.start {
+            $0.tolerateFreezes()
+            $0.onEvent = { heard.put($0) }
+        }
         let leader = try #require(quorum.leader)
         func kinds(_ id: ServerID) -> [ServerEvent.Kind] {
             heard.values.filter { $0.server == id }.map(\.kind).filter { $0 != .other }

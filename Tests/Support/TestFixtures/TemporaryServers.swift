@@ -13,6 +13,11 @@ package func withServer<Result>(_ body: (ZooKeeperServer) async throws -> Result
     }
 }
 
+extension ServerConfiguration {
+    /// Lengthens a local quorum's limit of two seconds, with which a short freeze of the machine causes an election.
+    package mutating func tolerateFreezes() { ensemble?.syncLimitTicks = 50 }
+}
+
 /// Runs a body with an ensemble inside this process, and stops the ensemble however the body ends.
 package func withQuorum(
     servers: Int = 3, observers: Int = 0, modes: LocalQuorum.Modes = [], dataDirectory: String? = nil,
@@ -22,8 +27,7 @@ package func withQuorum(
     let quorum = try await LocalQuorum.start(
         servers: servers, observers: observers, modes: modes, dataDirectory: dataDirectory
     ) {
-        // With the usual limit of two seconds, a short freeze of the machine would cause an election.
-        $0.ensemble?.syncLimitTicks = 50
+        $0.tolerateFreezes()
         configure(&$0)
     }
     do {

@@ -6,8 +6,8 @@ package import Testing
 /// Swift Testing starts all tests at once. With few processors, each of hundreds of tests then runs only once in many
 /// seconds, and the timeouts of servers, clients and tests expire.
 package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
-    /// How long a cancelled test may take to end.
-    private static let cancellationGrace = Duration.seconds(60)
+    /// How much longer than its limit a test may take, by waiting for threads or after its cancellation.
+    private static let grace = Duration.seconds(600)
     private static let turnstile: Turnstile = {
         #if canImport(Darwin)
         // A shell on macOS allows 256 descriptors, which is too few for this many tests at once.
@@ -50,10 +50,7 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
         // The first tests get their places while thousands of others still wait to start, which takes minutes on a slow
         // machine. Yielding lets those start first, so that their time does not count towards this test's limit.
         await Task.yield()
-        // On a busy machine, a task can wait more than a minute for a thread. A shorter limit therefore does not make
-        // the watchdog less patient.
-        let patience = max(limit, Self.live.limit) + Self.cancellationGrace
-        let failure = await withWatchdog(for: "\(test.id)", limit: patience) {
+        let failure = await withWatchdog(for: "\(test.id)", limit: limit + Self.grace) {
             await Self.$hasPlace.withValue(true) {
                 await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }
             }
@@ -81,7 +78,9 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
                 }
             }
             group.addTask {
-                try? await ContinuousClock().sleep(for: limit)
+                // Thousands of computing tests occupy all threads for minutes on a busy machine. Each step waits for a
+                // thread as the test does, so that this time does not count towards the limit.
+                for _ in 0..<1_000 where !Task.isCancelled { try? await ContinuousClock().sleep(for: limit / 1_000) }
                 return .tooLong
             }
             defer { group.cancelAll() }

@@ -4,6 +4,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -60,9 +61,9 @@ struct ReleasedDataTests {
     func ensemble(release: String) async throws {
         try await withCopy(of: release + "/ensemble") { directory in
             for _ in 1...2 {
-                let quorum = try await LocalQuorum.start(dataDirectory: directory)
-                for id in quorum.servers { await expectEverything(at: try quorum.connectString(of: id)) }
-                await quorum.stop()
+                try await withQuorum(dataDirectory: directory) { quorum in
+                    for id in quorum.servers { await expectEverything(at: try quorum.connectString(of: id)) }
+                }
             }
             let paths = try FileManager.default.subpathsOfDirectory(atPath: directory)
             #expect(!paths.contains { $0.contains("conclave.damaged") || $0.contains("conclave.replaced/1") })
@@ -76,6 +77,7 @@ struct ReleasedDataTests {
         try await withCopy(of: release + "/alone") { alone in
             let alerts = Mailbox<Void>()
             let quorum = try await LocalQuorum.start(dataDirectory: alone + "-ensemble") { configuration in
+                configuration.tolerateFreezes()
                 configuration.onEvent = { if $0.kind == .cannotHeal { alerts.put(()) } }
             }
             try await quorum.kill(1)
@@ -126,9 +128,9 @@ struct ReleasedDataTests {
             try FileManager.default.moveItem(atPath: release + "/succeeded/3", toPath: release + "/ensemble/3")
             // The marker goes at the first start that finds data again.
             for _ in 1...2 {
-                let quorum = try await LocalQuorum.start(dataDirectory: release + "/ensemble")
-                await expectEverything(at: try quorum.connectString(of: 3))
-                await quorum.stop()
+                try await withQuorum(dataDirectory: release + "/ensemble") { quorum in
+                    await expectEverything(at: try quorum.connectString(of: 3))
+                }
             }
             let names = try FileManager.default.subpathsOfDirectory(atPath: release + "/ensemble/3/version-2")
             #expect(names.contains("conclave.replaced/1/conclave.history") && !names.contains("conclave.given-up"))

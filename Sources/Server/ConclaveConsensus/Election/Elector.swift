@@ -64,18 +64,18 @@ package struct Elector: Sendable {
     package mutating func beginOnlyWithAllVoters() { machine.beginsWithAllVoters = true }
 
     /// Makes a server with data wait for every voter before the first election under a list that it has only assumed.
-    package mutating func assumeList(in epoch: Int64) { machine.epochOfAssumedList = epoch }
+    package mutating func assumeList(in epoch: Int64) { machine.assumeList(in: epoch) }
 
     /// Keeps this server from electing a candidate that has no history.
-    package mutating func awaitHistory() { machine.peerHistories.needsHistory = true }
+    package mutating func awaitHistory() { machine.awaitHistory() }
 
     /// Forgets what other servers have said about the history that this server has left.
-    package mutating func forgetPeerHistories() { machine.peerHistories = PeerHistories() }
+    package mutating func forgetPeerHistories() { machine.forgetPeerHistories() }
 
     /// The description of this server's history, including its id, that is attached to its votes.
     package var greeting: HistorySummary? {
         get { machine.greetings.own }
-        set { machine.greetings.own = newValue }
+        set { machine.updateGreetings { $0.own = newValue } }
     }
 
     /// Returns the history description from another listed server's latest vote.
@@ -94,7 +94,8 @@ package struct Elector: Sendable {
 
     /// Updates what this server's votes and pulses say about it.
     package mutating func report(_ delays: PeerHeartbeat.Delays, lastWrite: HistorySummary.LastWrite) {
-        (links.monitor.ownDelays, machine.greetings.lastWrite) = (delays, lastWrite)
+        links.monitor.ownDelays = delays
+        machine.updateGreetings { $0.lastWrite = lastWrite }
     }
 
     /// The cluster id of a peer that leads or follows, if such a peer has been heard.
@@ -119,7 +120,7 @@ package struct Elector: Sendable {
 
     /// Stops voting and answering votes, until the next ``start(zxid:currentEpoch:lostLeader:standsAside:now:)``.
     package mutating func stopVoting() {
-        machine.phase = .idle
+        machine.stop()
         links.forgetMessages()
     }
 
@@ -215,10 +216,10 @@ package struct Elector: Sendable {
             if !machine.greetings.isOfAnotherHistory(server) { actions.append(.repair(message, from: server)) }
         case .polled(let report, let link): actions.append(.polled(report, on: link))
         case .pulse(let server):
-            machine.roundTripMilliseconds = links.monitor.roundTripMilliseconds(toFarthest: machine.isVoter)
+            machine.measured(by: links.monitor)
             // The elector records now that it has met this server, so that the next failover does not wait for that
             // disk write.
-            machine.greetings.own?.meet(server)
+            machine.updateGreetings { $0.own?.meet(server) }
             actions.append(.pulse(from: server))
         case .reachable(let server, let isReachable): machine.peerReachable(server, isReachable, now: now)
         case .log(let event): actions.append(.log(event))

@@ -30,7 +30,7 @@ struct FirstElectionTests: ElectionConversation {
         "A restored server with an assumed list waits for an absent voter, unless the candidate has had a later epoch",
         arguments: [9, 10] as [Int64])
     mutating func assumedList(candidatesEpoch: Int64) {
-        machine.epochOfAssumedList = 9
+        machine.assumeList(in: 9)
         start(zxid: 7, epoch: 9)
         for voter: Int64 in [2, 3, 5] {
             hear(.looking, leader: 5, zxid: 7, round: 1, epoch: candidatesEpoch, from: voter)

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// Parses the ISO 8601 dates that people and other programs write into JSON.
 enum TimestampText {
     /// Returns the seconds since 1970, or `nil` if the text is not a date.
@@ -57,10 +59,6 @@ enum TimestampText {
 
     /// Returns the days from 1970 to the first day of a month in the Gregorian calendar. Month 13 is the next January.
     private static func days(_ year: Int, _ month: Int) -> Int {
-        // Years begin in March here, so that the leap day comes last. One cycle of 400 years keeps them positive.
-        let years = year + 400 - (month < 3 ? 1 : 0)
-        let leapDays: Int = years / 4 - years / 100 + years / 400
-        let daysInYear: Int = (153 * ((month + 9) % 12) + 2) / 5
-        return years * 365 + leapDays + daysInYear - 865_565
+        Int(CalendarDay(year: Int64(year), month: month).number)
     }
 }

@@ -14,12 +14,12 @@ final class ClientLogin: Sendable {
 
     /// Opens a session whenever the client is not logged in, with backoff, until the task is cancelled.
     func retryUntilCancelled(_ client: EnsembleClient) async {
-        var backoff = RetryBackoff()
+        var failures = 0
         repeat {
             // The client reports each failure as an event.
             if !isAccepted { try? await client.ready() }
             // Sleeping throws only when the task is cancelled.
-        } while (try? await Task.sleep(for: backoff.delay(afterRunningFor: .zero))) != nil
+        } while (try? await Task.sleep(for: EmbeddedServer.pause(afterRunningFor: .zero, &failures))) != nil
     }
 
     /// Returns why the client is not logged in, or `nil` if it is.

@@ -2,6 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
+import Recipes
 import Synchronization
 
 /// The server of one replica, which is started again whenever it fails or its roster asks for that.
@@ -72,7 +73,7 @@ final class EmbeddedServer: Sendable {
             started.fire(.failure(error))
             return
         }
-        var backoff = RetryBackoff()
+        var failures = 0
         while true {
             current.withLock { $0 = server }
             started.fire(.success(()))
@@ -81,12 +82,20 @@ final class EmbeddedServer: Sendable {
             var hasFailed = true
             if let running = server.take() { hasFailed = await !run(running, hadData: directory.hasJoinedEnsemble) }
             current.withLock { $0 = nil }
-            let delay = hasFailed ? backoff.delay(afterRunningFor: .now - start) : .zero
+            let delay = hasFailed ? Self.pause(afterRunningFor: .now - start, &failures) : .zero
             // Sleeping throws only when the task is cancelled.
             guard !Task.isCancelled, (try? await Task.sleep(for: delay)) != nil else { return }
             log.tell(ServerEvent(.info, "starting the local server again"))
             do { server = try await launch() } catch { reportFailedStart(error) }
         }
+    }
+
+    /// Counts a failed attempt to run the server or to log in, and returns the pause before the next attempt. Pauses
+    /// double from one second to 30, and begin again after an attempt that has lasted a minute.
+    static func pause(afterRunningFor duration: Duration, _ failures: inout Int) -> Duration {
+        failures = duration < .seconds(60) ? failures + 1 : 1
+        let policy = RestartPolicy(firstPause: .seconds(1))
+        return policy.pause(after: failures) ?? policy.longestPause
     }
 
     /// Starts the server that the stored roster calls for. Returns `nil` if the replica is a client from now on.

@@ -63,10 +63,10 @@ struct ReplicaLifecycleTests {
 
     @Test("The retry backoff doubles up to 30 seconds, and resets after a run of a minute")
     func backoff() {
-        var backoff = RetryBackoff()
+        var failures = 0
         let runs = [0, 0, 0, 0, 0, 0, 59, 60, 0]
         #expect(
-            runs.map { backoff.delay(afterRunningFor: .seconds($0)).components.seconds } == [
+            runs.map { EmbeddedServer.pause(afterRunningFor: .seconds($0), &failures).components.seconds } == [
                 1, 2, 4, 8, 16, 30, 30, 1, 2,
             ])
     }

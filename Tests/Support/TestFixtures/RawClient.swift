@@ -57,13 +57,6 @@ package final class RawClient {
         }
     }
 
-    /// Sends as many bytes as the socket accepts without blocking.
-    /// - Returns: the number of bytes sent.
-    package func sendWithoutWaiting(_ bytes: [UInt8]) -> Int {
-        guard case .bytes(let count) = socket.send(bytes, from: 0) else { return 0 }
-        return count
-    }
-
     /// The payload of the next frame.
     package func frame() throws -> [UInt8] {
         while true {

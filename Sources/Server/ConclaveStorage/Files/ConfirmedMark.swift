@@ -33,15 +33,9 @@ struct ConfirmedMark<D: Disk> {
     static func read(_ directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) -> Found {
         guard let bytes = try volume.readSmallFile(directory.confirmedPath) else { return .absent }
         guard bytes.count == byteCount else { return .damaged }
-        // The count was checked, so reading cannot fail.
-        var reader = ByteReader(bytes)
-        guard let magic = try? reader.readInt64(), let version = try? reader.readInt32(),
-            let zxid = try? reader.readInt64(), let sum = try? reader.readInt32()
-        else { return .damaged }
-        guard magic == self.magic, version == 1,
-            UInt32(bitPattern: sum) == Adler32.checksum(bytes.span.extracting(0..<20))
-        else { return .damaged }
-        return .confirmed(Zxid(rawValue: zxid))
+        return SealedFile.open(bytes, magic: magic) { reader throws(DecodingError) in
+            Found.confirmed(Zxid(rawValue: try reader.readInt64()))
+        } ?? .damaged
     }
 
     /// Opens or creates the mark file and durably writes `zxid` to it.
@@ -70,7 +64,6 @@ struct ConfirmedMark<D: Disk> {
 
     /// Records that the log has been synced through `zxid`. The mark file itself is not synced.
     mutating func confirm(_ zxid: Zxid, _ volume: inout Volume<D>) throws(StorageError) {
-        buffer.truncate(to: 0)
         Self.encode(zxid, into: &buffer)
         try volume.write(file, buffer.bytes.span, at: 0)
         self.zxid = zxid
@@ -88,9 +81,6 @@ struct ConfirmedMark<D: Disk> {
     private static var magic: Int64 { 0x434E_434C_4D41_524B }
 
     private static func encode(_ zxid: Zxid, into writer: inout ByteWriter) {
-        writer.writeInt64(magic)
-        writer.writeInt32(1)
-        writer.writeInt64(zxid.rawValue)
-        writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
+        SealedFile.write(magic: magic, into: &writer) { $0.writeInt64(zxid.rawValue) }
     }
 }

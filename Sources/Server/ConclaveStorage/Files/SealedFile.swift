@@ -8,11 +8,29 @@ import ConclaveCore
 enum SealedFile {
     static func bytes(magic: Int64, _ body: (inout ByteWriter) -> Void) -> [UInt8] {
         var writer = ByteWriter()
+        write(magic: magic, into: &writer, body)
+        return writer.bytes
+    }
+
+    /// Replaces the content of `writer` with a record, so that a caller can reuse its buffer.
+    static func write(magic: Int64, into writer: inout ByteWriter, _ body: (inout ByteWriter) -> Void) {
+        writer.truncate(to: 0)
         writer.writeInt64(magic)
         writer.writeInt32(1)
         body(&writer)
         writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
-        return writer.bytes
+    }
+
+    /// Decodes the body of a record. Returns `nil` if the record is corrupt.
+    static func open<Value>(
+        _ record: [UInt8], magic: Int64, _ decode: (inout ByteReader) throws(DecodingError) -> Value?
+    ) -> Value? {
+        guard record.count >= 16 else { return nil }
+        let body = 12..<record.count - 4
+        guard bytes(magic: magic, { $0.writeRaw(Array(record[body])) }) == record else { return nil }
+        var reader = ByteReader(record, in: body)
+        // A body that cannot be decoded is corrupt.
+        return try? decode(&reader)
     }
 }
 
@@ -26,11 +44,6 @@ extension Volume {
             guard error.code == .corrupt else { throw error }
             return nil
         }
-        guard let bytes = found, bytes.count >= 16 else { return nil }
-        let body = 12..<bytes.count - 4
-        guard SealedFile.bytes(magic: magic, { $0.writeRaw(Array(bytes[body])) }) == bytes else { return nil }
-        var reader = ByteReader(bytes, in: body)
-        // A body that cannot be decoded is corrupt.
-        return try? decode(&reader)
+        return found.flatMap { SealedFile.open($0, magic: magic, decode) }
     }
 }

@@ -52,12 +52,10 @@ struct MemberRecord: Equatable, Sendable {
     static func read<D: Disk>(in folder: String, _ volume: inout Volume<D>) throws(StorageError) -> MemberRecord? {
         guard let bytes = try volume.readSmallFile(PathText.join(folder, FileName.member)), bytes.count == byteCount
         else { return nil }
-        return try? decode(bytes)
+        return SealedFile.open(bytes, magic: magic, decode)
     }
 
-    private static func decode(_ bytes: [UInt8]) throws(DecodingError) -> MemberRecord? {
-        var reader = ByteReader(bytes)
-        guard try reader.readInt64() == magic, try reader.readInt32() == 1 else { return nil }
+    private static func decode(_ reader: inout ByteReader) throws(DecodingError) -> MemberRecord? {
         let (server, accepted) = (try reader.readInt64(), try reader.readInt64())
         let (least, most) = (try reader.readInt64(), try reader.readInt64())
         var epochBoundaries = EpochBoundaries()
@@ -65,8 +63,7 @@ struct MemberRecord: Equatable, Sendable {
             let (epoch, before) = (UInt32(bitPattern: try reader.readInt32()), Zxid(rawValue: try reader.readInt64()))
             if epoch > 0 { epochBoundaries.add(.init(epoch: epoch, before: before)) }
         }
-        let sum = Adler32.checksum(bytes.span.extracting(0..<reader.offset))
-        guard UInt32(bitPattern: try reader.readInt32()) == sum, least <= most else { return nil }
+        guard least <= most else { return nil }
         return MemberRecord(server: server, accepted: accepted, current: least...most, epochBoundaries: epochBoundaries)
     }
 
@@ -79,17 +76,14 @@ struct MemberRecord: Equatable, Sendable {
     }
 
     var bytes: [UInt8] {
-        var writer = ByteWriter(capacity: Self.byteCount)
-        writer.writeInt64(Self.magic)
-        writer.writeInt32(1)
-        for number in [server, accepted, current.lowerBound, current.upperBound] { writer.writeInt64(number) }
-        for boundary in epochBoundaries.all {
-            writer.writeInt32(Int32(bitPattern: boundary.epoch))
-            writer.writeInt64(boundary.before.rawValue)
+        SealedFile.bytes(magic: Self.magic) { writer in
+            for number in [server, accepted, current.lowerBound, current.upperBound] { writer.writeInt64(number) }
+            for boundary in epochBoundaries.all {
+                writer.writeInt32(Int32(bitPattern: boundary.epoch))
+                writer.writeInt64(boundary.before.rawValue)
+            }
+            writer.writeRaw([UInt8](repeating: 0, count: Self.byteCount - 4 - writer.count))
         }
-        writer.writeRaw([UInt8](repeating: 0, count: Self.byteCount - 4 - writer.count))
-        writer.writeInt32(Int32(bitPattern: Adler32.checksum(writer.bytes.span)))
-        return writer.bytes
     }
 }
 

@@ -35,25 +35,35 @@ struct ServerRun: Sendable {
 
     /// Serves until a signal stops the server, which counts as a successful exit.
     func serve(_ server: ZooKeeperServer, reloading reloader: Reloader?) async throws {
-        // Report readiness before there is a quorum. A supervisor that starts the servers one by one would otherwise
-        // wait forever for the first.
-        notify("READY=1")
-        let announcement = Task {
-            await server.untilServing()
-            guard server.isServing else { return }
-            output.announce("serving clients on \(server.listeningAddress)")
-            if let address = server.secureAddress { output.announce("serving clients with TLS on \(address)") }
-            supervisor?.errorLine(ServerReport.ready(address: "\(server.listeningAddress)").line)
+        let isReady = OneShot<Void>()
+        let reloads = Task {
+            try await isReady.wait()
+            await reloader?.run(server, log: output.record, notify: notify)
         }
-        defer { announcement.cancel() }
-        let reloads = Task { await reloader?.run(server, log: output.record, notify: notify) }
         defer { reloads.cancel() }
         let stop: @Sendable (Int32) -> Void = { _ in
             reloads.cancel()
             notify("STOPPING=1")
             Task { await server.stop() }
         }
-        try await context.interrupts.handled(by: stop) { try await server.untilStopped() }
+        // The handler comes first, because a supervisor may send a signal as soon as it hears of the readiness.
+        try await context.interrupts.handled(by: stop) {
+            // Report readiness before there is a quorum. A supervisor that starts the servers one by one would
+            // otherwise wait forever for the first.
+            if !reloads.isCancelled { notify("READY=1") }
+            isReady.fire(())
+            let announcement = Task { await announce(server) }
+            defer { announcement.cancel() }
+            try await server.untilStopped()
+        }
+    }
+
+    private func announce(_ server: ZooKeeperServer) async {
+        await server.untilServing()
+        guard server.isServing else { return }
+        output.announce("serving clients on \(server.listeningAddress)")
+        if let address = server.secureAddress { output.announce("serving clients with TLS on \(address)") }
+        supervisor?.errorLine(ServerReport.ready(address: "\(server.listeningAddress)").line)
     }
 
     private func notify(_ state: String) {

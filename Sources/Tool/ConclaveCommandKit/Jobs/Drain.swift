@@ -16,6 +16,9 @@ struct Drain: Sendable {
         if !first.fire(now), let before = first.value, now - before >= SignalRelay.mergeInterval { second.fire(()) }
     }
 
+    /// Whether a second signal has ended the period.
+    var isCutShort: Bool { second.value != nil }
+
     /// Waits for the first signal.
     @Sendable func begun() async throws(CancellationError) { _ = try await first.wait() }
 

@@ -32,7 +32,7 @@ struct ScheduledCommand: Sendable {
         let timers = [
             Task {
                 try await draining.over()
-                terminate("the drain period has expired")
+                terminate(draining.isCutShort ? "a second signal has arrived" : "the drain period has expired")
             },
             Task {
                 try await terminated.wait()

@@ -97,4 +97,25 @@ struct ScheduleToolTests {
                     : status.isEmpty)
         }
     }
+
+    @Test("With --drain, a second signal stops a scheduled run, and the message names that reason")
+    func secondSignal() async throws {
+        try await withServer { server in
+            let (host, began, ended) = (ToolFixture(server: server.connectString), StartMark(), OneShot<Void>())
+            defer { began.remove() }
+            let serving = Task {
+                defer { ended.fire(()) }
+                return await host.run(
+                    "schedule", "@every 10ms", "/d", "--drain", "1h", "--", "sh", "-c",
+                    "\(began.command) exec sleep 600")
+            }
+            try await began.wait()
+            // Signals in quick succession count as one.
+            try await until {
+                host.interrupts.deliver(15)
+                return ended.value != nil
+            }
+            #expect(await serving.value.errors.contains("a second signal has arrived; stopping sh"))
+        }
+    }
 }

@@ -147,7 +147,7 @@ package enum RecipeLimits {
         reason: "The text is only informational, and error descriptions can be very long.")
 
     package static let nesting = Limit(
-        "nesting of objects and lists in a JSON value", 128, .times,
+        "nesting of objects and lists in a JSON value", JSONDocument.depthLimit, .times,
         beyond: "Missing fields get no defaults, and `update` may throw.",
         reason: "Each level takes space on the stack.")
 

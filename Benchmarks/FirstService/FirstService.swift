@@ -20,6 +20,7 @@ struct FirstService {
         ) { ensemble in
             let limits = LiveConfiguration(
                 ensemble, at: "/config/limits", default: Limits(rate: 100))
+            try await limits.ready()
             let billing = Singleton(ensemble, at: "/singletons/billing")
             try await withThrowingTaskGroup { group in
                 group.addTask {

@@ -107,7 +107,7 @@ final class ConfigurationBackup: Sendable {
         do throws(DiskError) {
             var disk = FileDisk()
             switch job {
-            case .write(let content): try write(content, to: &disk)
+            case .write(let content): try write(content)
             case .setAside(let warns):
                 guard try moveAside(on: &disk) else { return }
                 if warns {
@@ -116,12 +116,11 @@ final class ConfigurationBackup: Sendable {
                         of: "configuration", at: path,
                         "the default is used, and the backup file is renamed to \(file).deleted")
                 }
+                let slash = file.utf8.lastIndex(of: UInt8(ascii: "/"))
+                try disk.synchronizeDirectory(slash.map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ".")
             }
-            let slash = file.utf8.lastIndex(of: UInt8(ascii: "/"))
-            try disk.synchronizeDirectory(slash.map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ".")
             state.withLock { $0.problem = nil }
         } catch {
-            // The report names the backup file and not the temporary file, so that a lasting fault has one text.
             fail(DiskError(error.reason, path: file, message: error.message), "the backup file is out of date")
         }
     }
@@ -146,19 +145,12 @@ final class ConfigurationBackup: Sendable {
         }
     }
 
-    private func write(_ content: Content, to disk: inout FileDisk) throws(DiskError) {
-        // The name is unique, because the old and the new process share the file during a restart.
-        let new = file + ".new-" + String(UInt64.random(in: .min ... .max), radix: 16)
-        let open = try disk.create(new)
-        defer { disk.close(open) }
-        do throws(DiskError) {
-            try disk.write(open, Self.encode(content).span, at: 0)
-            try disk.synchronize(open)
-            try disk.rename(new, to: file)
+    private func write(_ content: Content) throws(DiskError) {
+        do {
+            // Settings often hold passwords.
+            try AtomicFile.replace(file, with: Self.encode(content), modeIfNew: 0o600)
         } catch {
-            // The first error is the one to report.
-            try? disk.remove(new)
-            throw error
+            throw DiskError(.other(errno: error.errno.rawValue), path: file, message: "\(error)")
         }
     }
 

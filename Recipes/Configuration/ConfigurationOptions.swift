@@ -23,7 +23,8 @@ public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
     /// The file in which to store the newest valid revision; `nil` for none. ``SharedConfiguration/lastKnownGood``
     /// returns the stored revision until one has been read from a server.
     ///
-    /// No other value may use the same file. Two processes may share it, as they do during a restart.
+    /// No other value may use the same file. Two processes may share it, as they do during a restart. A new file is
+    /// readable only by its owner, and an existing file keeps its mode.
     public var backupFile: String?
     /// A check that throws for an invalid value. Publishing such a value fails with that error, and readers treat it
     /// like data that cannot be decoded.

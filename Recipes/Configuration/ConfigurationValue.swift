@@ -34,8 +34,8 @@ public struct InvalidConfiguration: Error, Hashable, Sendable, CustomStringConve
 }
 
 extension ConfigurationValue where Self: Codable {
-    /// Decodes the value from JSON.
-    public init(configurationBytes bytes: [UInt8]) throws { self = try ValueCoding.json.value(bytes) }
+    /// Decodes the value from JSON, which may have comments, ISO 8601 dates and durations such as `"30s"`.
+    public init(configurationBytes bytes: [UInt8]) throws { self = try ValueCoding.typedJSON.value(bytes) }
 
     /// The value as JSON, keys sorted so that equal values give equal bytes.
     public func configurationBytes() throws -> [UInt8] { try ValueCoding.json.bytes(self) }

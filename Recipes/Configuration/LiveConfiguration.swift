@@ -13,6 +13,7 @@ import Synchronization
 /// - **Default**: ``value`` is the default until something is published, and again after the node is deleted. A field
 ///   that the stored JSON lacks takes its value from the default, also in nested structs. Lists, the keys of
 ///   dictionaries and the cases of enums are taken as they are stored.
+/// - **Slips**: a missing field beside a key that nothing reads, a repeated key and a deletion each cause a warning.
 /// - **Invalid data**: a revision that fails decoding or validation is reported as a warning, and ``value`` stays.
 /// - **Guarantee**: the value may be slightly old, but never goes back to an older revision. A change arrives within
 ///   one round trip of the server's notification. Revisions in between may be skipped.
@@ -53,7 +54,7 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
         }
         shared = SharedConfiguration(
             client, at: path, options: .init(historyLimit: options.historyLimit, validation: options.validation),
-            acl: acl, coding: coding, hasDefault: true)
+            acl: acl, coding: coding)
         let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
         self.follower = follower
         storage = follower.value
@@ -91,7 +92,7 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// ``value`` changes when the server's notification arrives, which may be just after this call has returned.
     @discardableResult
     public func update(_ change: @Sendable (inout Value) throws -> Void) async throws -> ConfigurationRevision<Value> {
-        try await shared.update { [fallback = follower.fallback] stored in
+        try await shared.update(ifEmptied: value) { [fallback = follower.fallback] stored in
             var value = stored ?? fallback
             try change(&value)
             return value

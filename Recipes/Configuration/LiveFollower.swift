@@ -74,6 +74,10 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
 
     private func returnToDefault() {
         backup?.setAside(warns: !hasSeenData.load(ordering: .relaxed))
+        // If the revision came from the backup file, setting the file aside gives the warning.
+        if let old = revision.withLock({ $0 }), hasSeenData.load(ordering: .relaxed) {
+            shared.report(InvalidConfiguration("the node was deleted"), "the default replaces version \(old.version)")
+        }
         adopt(nil)
     }
 

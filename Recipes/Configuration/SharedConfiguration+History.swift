@@ -61,7 +61,10 @@ extension SharedConfiguration {
         to version: Int32, expecting expectation: Expectation = .anything
     ) async throws -> ConfigurationRevision<Value> {
         let entry = RevisionWrite.entry(version, of: path)
-        let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.data(at: entry) }
+        let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: entry) }
+        guard let node else {
+            throw ZooKeeperError(.noNode, path: entry, message: "the history has no version \(version)")
+        }
         return try await publish(try value(of: node.bytes), as: node.bytes, expecting: expectation)
     }
 

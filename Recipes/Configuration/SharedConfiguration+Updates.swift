@@ -119,7 +119,7 @@ extension SharedConfiguration {
                 if isNewNode { recreated = true }
                 let value: Value
                 do {
-                    value = try configuration.value(of: node.bytes)
+                    value = try configuration.value(of: node.bytes, version: node.stat.version, zxid: node.stat.mzxid)
                 } catch {
                     invalid += 1
                     guard !configuration.isPlaceholder(node) else { return nil }

@@ -41,8 +41,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     let acl: [ACL]
     let options: ConfigurationOptions<Value>
     private let coding: ValueCoding<Value>
-    /// Whether this is the handle of a live setting, whose coding completes stored values from a default.
-    private let hasDefault: Bool
+    /// The zxid of the last revision whose slips were reported, so that further reads of it stay silent.
+    private let lastWarned = Atomic<Int64>(-1)
     var client: ZooKeeperClient { sessions.session }
     /// The last known good revision and the session that saw it. The session is `nil` for a revision from the backup
     /// file.
@@ -65,14 +65,13 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     init(
         _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value>, acl: [ACL],
-        coding: ValueCoding<Value>, hasDefault: Bool = false
+        coding: ValueCoding<Value>
     ) {
         sessions = client
         self.path = path
         self.acl = acl
         self.options = options
         self.coding = coding
-        self.hasDefault = hasDefault
         backup = options.backupFile.map { ConfigurationBackup(file: $0, of: path, client) }
         known = Mutex(nil)
         if let saved = backup.flatMap(revision(in:)) { known.withLock { $0 = (saved, nil) } }
@@ -112,19 +111,19 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Reads the current revision, like ``current()``. With `.latest`, the result reflects every revision that any
     /// client published before the call.
     public func current(consistency: ReadConsistency) async throws -> ConfigurationRevision<Value>? {
-        try await read(consistency)?.revision
+        try await read(consistency)?.revision.get()
     }
 
     private func read(
         _ consistency: ReadConsistency
-    ) async throws -> (revision: ConfigurationRevision<Value>, bytes: [UInt8])? {
+    ) async throws -> (node: NodeData, revision: Result<ConfigurationRevision<Value>, any Error>)? {
         let (node, client) = try await sessions.ask { client throws(ZooKeeperError) in
             (try await client.dataIfPresent(at: path, consistency: consistency), client)
         }
         guard let node, !isVacant(node) else { return nil }
-        let revision = try self.revision(of: node.bytes, stat: node.stat)
-        learn(revision, storedAs: node.bytes, from: client)
-        return (revision, node.bytes)
+        let revision = Result { try self.revision(of: node.bytes, stat: node.stat) }
+        if case .success(let valid) = revision { learn(valid, storedAs: node.bytes, from: client) }
+        return (node, revision)
     }
 
     /// Writes a new revision and notifies every subscriber.
@@ -160,10 +159,12 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Replaces the value with one derived from it. Retries whenever another client has written in between.
     ///
-    /// Stored JSON fields that this type does not know are kept. If a list has changed so that the unknown fields of
-    /// its elements cannot be placed, the call throws ``InvalidConfiguration`` and writes nothing.
+    /// Stored JSON fields that this type does not know stay at their key, unchanged values keep their spelling, and a
+    /// cleared field is written as `null`. Comments are dropped. If a list has changed so that the unknown fields of its
+    /// elements cannot be placed, the call throws ``InvalidConfiguration`` and writes nothing.
     ///
-    /// - Parameter change: receives the current value, or `nil` if there is no node. It may run several times.
+    /// - Parameter change: receives the current value, or `nil` if the node is missing or empty. It may run several
+    ///   times.
     /// - Throws: any error from `change`, ``current()`` or ``publish(_:expecting:)``. The call does not retry after a
     ///   lost connection, because the change may have been made.
     /// - Cost: two requests for each attempt.
@@ -171,14 +172,25 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     public func update(
         _ change: @Sendable (Value?) throws -> Value
     ) async throws -> ConfigurationRevision<Value> {
+        try await update(ifEmptied: nil, change)
+    }
+
+    /// - Parameter ifEmptied: the value to change if the node's value has been overwritten with empty data.
+    func update(
+        ifEmptied: Value?, _ change: @Sendable (Value?) throws -> Value
+    ) async throws -> ConfigurationRevision<Value> {
         while true {
             let current = try await read(.sequential)
             do {
-                let new = try change(current?.revision.value)
-                guard let (old, stored) = current else { return try await publish(new, expecting: .nothing) }
+                guard let (node, revision) = current else { return try await publish(change(nil), expecting: .nothing) }
+                if case .failure = revision, node.bytes.isEmpty {
+                    let version = node.stat.version
+                    return try await publish(change(version == 0 ? nil : ifEmptied), expecting: .version(version))
+                }
+                let (old, stored) = (try revision.get(), node.bytes)
+                let new = try change(old.value)
                 try options.validation?(new)
-                var bytes = try coding.encode(new, replacing: old.value, storedAs: stored, in: path)
-                if hasDefault { bytes = try coding.withoutDefaults(bytes, replacing: old.value, storedAs: stored) }
+                let bytes = try bytes(of: new, replacing: old.value, storedAs: stored)
                 return try await publish(new, as: bytes, expecting: .version(old.version))
             } catch let error as ZooKeeperError
                 where error.path == path
@@ -188,6 +200,12 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 // request ends the loop.
             }
         }
+    }
+
+    /// Returns the bytes with which an update replaces `stored`, which decodes to `old`.
+    package func bytes(of new: Value, replacing old: Value, storedAs stored: [UInt8]) throws -> [UInt8] {
+        let merged = try coding.encode(new, replacing: old, storedAs: stored, in: path)
+        return try coding.forOtherDefaults(merged, replacing: old, storedAs: stored)
     }
 
     // MARK: - Private
@@ -256,7 +274,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     func revision(of bytes: [UInt8], stat: Stat) throws -> ConfigurationRevision<Value> {
         ConfigurationRevision(
-            value: try value(of: bytes), version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
+            value: try value(of: bytes, version: stat.version, zxid: stat.mzxid), version: stat.version,
+            zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
     }
 
     /// Decodes and validates a value, and throws if either step fails.
@@ -266,12 +285,22 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         return value
     }
 
+    /// Decodes and validates a revision that is about to be used, and warns once about the slips in it.
+    package func value(of bytes: [UInt8], version: Int32, zxid: Zxid) throws -> Value {
+        let (value, slips) = try coding.decodeWithSlips(bytes, in: path)
+        try options.validation?(value)
+        if let slips, lastWarned.exchange(zxid.rawValue, ordering: .relaxed) != zxid.rawValue {
+            report(InvalidConfiguration(slips), "version \(version) is used, but may have a mistake")
+        }
+        return value
+    }
+
     /// Loads the revision in a backup file; returns `nil` if there is no valid one.
     func revision(in backup: ConfigurationBackup) -> ConfigurationRevision<Value>? {
         guard let saved = backup.load() else { return nil }
         let value: Value
         do {
-            value = try self.value(of: saved.bytes)
+            value = try self.value(of: saved.bytes, version: saved.version, zxid: saved.zxid)
         } catch {
             report(error, "version \(saved.version) in the backup file is ignored")
             return nil

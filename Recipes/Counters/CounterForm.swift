@@ -31,7 +31,7 @@ extension ValueCoding<Int64> {
         Self {
             guard let (number, _) = CounterForm.decode($0) else { throw InvalidConfiguration("neither 8 bytes nor 4") }
             return number
-        } bytes: {
+        } write: {
             CounterBlock.encode($0)
         }
     }

@@ -18,12 +18,12 @@ private struct Settings: Codable, ConfigurationValue {
 
 /// Returns a live setting whose client has been closed, so that no background work is counted. Reading is the same in
 /// every state.
-private func quietSetting() throws -> LiveConfiguration<Settings> {
+private func quietSetting<Value: ConfigurationValue>(_ fallback: Value) throws -> LiveConfiguration<Value> {
     let port = try ReservedPort()
     let listener = try port.listen()
     defer { listener.close() }
     let ensemble = try EnsembleClient(connectingTo: "127.0.0.1:\(port.number)")
-    let setting = LiveConfiguration(ensemble, at: "/settings", default: Settings())
+    let setting = LiveConfiguration(ensemble, at: "/settings", default: fallback)
     let isClosed = Atomic(false)
     Task {
         await setting.close()
@@ -32,6 +32,32 @@ private func quietSetting() throws -> LiveConfiguration<Settings> {
     }
     while !isClosed.load(ordering: .acquiring) { usleep(1_000) }
     return setting
+}
+
+private struct Sales: Codable, ConfigurationValue {
+    struct Sale: Codable {
+        var name: String
+        var percent: Int
+        var length: Duration
+    }
+
+    var sales: [Sale] = []
+    var rate = 1
+}
+
+/// Reads and updates a hand-written live setting with a list. The cost for each entry must not grow with the size.
+private func settingUpdate(entries: Int) -> MicroCase {
+    MicroCase("setting-update-\(entries)", "one entry of a setting that is read and updated", operations: entries) {
+        let shared = try quietSetting(Sales()).shared
+        let list = (0..<entries).map { #"{"name": "sale \#($0)", "percent": \#($0 % 50), "length": "\#($0)s"}"# }
+        let stored = Array(#"{"sales": [\#(list.joined(separator: ", "))]}"#.utf8)
+        return {
+            let old = try shared.value(of: stored, version: 0, zxid: .zero)
+            var new = old
+            new.sales[0].percent += 1
+            keep(try shared.bytes(of: new, replacing: old, storedAs: stored).count)
+        }
+    }
 }
 
 /// The cost of the recipes' own decisions, without that of the requests that they make.
@@ -48,7 +74,8 @@ let recipeCases: [MicroCase] = [
         }
     },
     MicroCase("recipe-live-read", "one read of a live setting with three fields", operations: 1_024) {
-        let setting = try quietSetting()
+        let setting = try quietSetting(Settings())
         return { for _ in 0..<1_024 { keep(setting.value.rate) } }
     },
+    settingUpdate(entries: 1_000), settingUpdate(entries: 10_000),
 ]

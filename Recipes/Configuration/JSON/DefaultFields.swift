@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// The fields of a default value, which complete stored JSON that lacks them.
 struct DefaultFields: Sendable {
     /// The fields of this object. It is empty for a dictionary or an enum, whose keys are never added.
@@ -5,15 +7,46 @@ struct DefaultFields: Sendable {
     /// The defaults for the objects inside this object.
     var nested: [[UInt8]: DefaultFields] = [:]
 
-    /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
-    /// document, or one that is not JSON, is returned unchanged.
-    func complete(_ document: [UInt8], with filler: (JSONTree) -> JSONTree) -> [UInt8] {
-        guard let tree = JSONTree(document) else { return document }
-        let completed = complete(tree, with: filler)
-        return completed == tree ? document : completed.bytes
+    /// Finds the structs in `tree`, the JSON of a value, by observing how the value's type decodes itself. Returns `nil`
+    /// unless the value is a `Codable` type that is encoded as an object.
+    init?<Value>(of value: Value, encodedAs tree: JSONTree) {
+        guard tree.members != nil, !(value is String || value is [UInt8]),
+            let content = (value as? any CodedContent)?.codable ?? value as? any Codable
+        else { return nil }
+        func observe<Content: Codable>(_ content: Content) -> TreeDecoder {
+            // The type's own conversions may rename keys, so the decoder gets the standard encoding if there is one.
+            let decoder = TreeDecoder((try? JSONTree(standardJSON(of: content))) ?? tree)
+            // A decoder may refuse a placeholder in the default. What it has asked for until then still counts.
+            _ = try? decoder.value(Content.self)
+            return decoder
+        }
+        let decoder = observe(content)
+        guard decoder.kind != .other else { return nil }
+        self.init(tree, readBy: decoder)
     }
 
-    private func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {
+    private init(_ tree: JSONTree, readBy decoder: TreeDecoder) {
+        guard let values = tree.members else { return }
+        if decoder.kind == .fields { own = values }
+        // An enum with a hand-written encoding may use the same keys for different cases.
+        guard decoder.kind != .choice || values.count == 1 else { return }
+        let plain = { (key: [UInt8]) in NearestName.plain(String(decoding: key, as: UTF8.self)) }
+        let renamed = Dictionary(grouping: decoder.members.filter { values[$0.key] == nil }) { plain($0.key) }
+        for (key, value) in values where value.members != nil {
+            nested[key] = (decoder.members[key] ?? renamed[plain(key)]?.first?.value).map { Self(value, readBy: $0) }
+        }
+    }
+
+    /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
+    /// document without comments, or one that is not JSON, is returned unchanged.
+    func complete(_ document: [UInt8], with filler: (JSONTree) -> JSONTree) -> [UInt8] {
+        // The type's decoder reports a document that is not JSON.
+        guard let parsed = try? JSONDocument(document) else { return document }
+        let completed = complete(parsed.tree, with: filler)
+        return completed == parsed.tree && !parsed.hasComments ? document : completed.bytes
+    }
+
+    fileprivate func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {
         guard case .object(var members) = tree else { return tree }
         for (key, defaults) in nested { members[key] = members[key].map { defaults.complete($0, with: filler) } }
         for (key, value) in own where members[key] == nil { members[key] = filler(value) }
@@ -47,21 +80,12 @@ struct DefaultFields: Sendable {
 extension ValueCoding where Value: ConfigurationValue {
     /// The type's coding, in which a field that stored JSON lacks takes its value from a default.
     ///
-    /// `Codable` leaves out a field that is `nil`, which would then be read as its default. This coding therefore
-    /// writes such a field as `null`.
-    ///
     /// - Throws: the error from encoding the default.
     static func configuration(default fallback: Value) throws -> Self {
-        guard let content = encodable(in: fallback),
-            let complete = JSONTree(try fallback.configurationBytes()), case .object = complete
-        else { return configuration }
-        let fields = try ValueShape(of: content).fields(of: complete)
-        if fields.own.isEmpty, fields.nested.isEmpty { return configuration }
-        return Self { stored in
-            try Value(configurationBytes: fields.complete(stored) { $0 })
-        } bytes: { value in
-            fields.complete(try value.configurationBytes()) { _ in .null }
-        }
+        var coding = configuration
+        guard fallback is any CodedContent || fallback is any Codable else { return coding }
+        coding.defaults = JSONTree(try coding.bytes(fallback)).flatMap { DefaultFields(of: fallback, encodedAs: $0) }
+        return coding
     }
 
     /// Rewrites the result of an update so that readers with other defaults see only the intended change. The writer's
@@ -69,28 +93,25 @@ extension ValueCoding where Value: ConfigurationValue {
     ///
     /// - Parameter old: the value that `stored` decodes to.
     /// - Returns: `result` itself if it is not JSON, or if this coding would read the rewritten form as another value.
-    func withoutDefaults(_ result: [UInt8], replacing old: Value, storedAs stored: [UInt8]) throws -> [UInt8] {
-        guard let content = Self.encodable(in: old), let known = JSONTree(try bytes(old)),
+    func forOtherDefaults(_ result: [UInt8], replacing old: Value, storedAs stored: [UInt8]) throws -> [UInt8] {
+        guard let known = JSONTree(try bytes(old)), let fields = DefaultFields(of: old, encodedAs: known),
             let original = JSONTree(stored), let whole = JSONTree(result)
         else { return result }
-        let trimmed = try ValueShape(of: content).fields(of: known).trim(whole, stored: original, known: known)
+        let trimmed =
+            defaults == nil ? fields.complete(whole) { _ in .null } : fields.trim(whole, stored: original, known: known)
         guard trimmed != whole else { return result }
         // A hand-written decoder may reject the rewritten form, which only means that the whole value is written.
         func meaning(_ document: [UInt8]) -> JSONTree? { (try? bytes(value(document))).flatMap { JSONTree($0) } }
         guard let read = meaning(trimmed.bytes), read.unordered == meaning(result)?.unordered else { return result }
         return trimmed.bytes
     }
-
-    private static func encodable(in value: Value) -> (any Encodable)? {
-        (value as? any CodedContent)?.encodable ?? value as? any Encodable
-    }
 }
 
-/// Gives generic code the content of a ``Coded`` value, which is not `Encodable` itself.
+/// Gives generic code the content of a ``Coded`` value, which is not `Codable` itself.
 private protocol CodedContent {
-    var encodable: any Encodable { get }
+    var codable: any Codable { get }
 }
 
 extension Coded: CodedContent {
-    fileprivate var encodable: any Encodable { content }
+    fileprivate var codable: any Codable { content }
 }

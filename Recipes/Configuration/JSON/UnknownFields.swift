@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// Carries the JSON fields that a type does not know over to a changed value, by a three-way merge.
 ///
 /// The three trees are the *stored* JSON, the *known* JSON that results from decoding and encoding it again, and the
@@ -43,6 +45,8 @@ enum UnknownFields {
                 return .array(try mergeEntries(stored: Entry.all(in: all) ?? [], known: known, new: new))
             }
             return .array(try merge(stored: all, known: before, new: after))
+        case (.array, .array, .array(let after)):
+            return .array(StoredSpelling.restore(StoredSpelling(stored: stored, known: known).elements, in: after))
         default: return new
         }
     }
@@ -60,15 +64,16 @@ enum UnknownFields {
         let before = Dictionary(grouping: known) { $0.key }
         var merged: [JSONTree] = []
         for entry in new {
-            var value = entry.value
+            var (key, value) = (entry.key, entry.value)
             if let old = before[entry.key]?.first {
                 // A UUID is encoded in capitals, however it was stored.
                 let similar = sources[entry.key.caseless] ?? []
                 guard let origin = similar.count == 1 ? similar.first : similar.first(where: { $0.key == entry.key })
                 else { throw refusal }
+                key = origin.key
                 value = try merge(stored: origin.value, known: old.value, new: value)
             }
-            merged += [entry.key, value]
+            merged += [key, value]
         }
         return merged
     }
@@ -105,6 +110,12 @@ enum UnknownFields {
         // If elements have both gone and come, a new element may be an edited one, which would lose its fields.
         guard after.isEmpty || !before.contains(where: { exist(in: stored[$0], known: known[$0]) }) else {
             throw refusal
+        }
+        let (gone, come) = (
+            before.sorted().map { StoredSpelling(stored: stored[$0], known: known[$0]) }, after.sorted()
+        )
+        for (target, element) in zip(come, StoredSpelling.restore(gone, in: come.map { new[$0] })) {
+            merged[target] = element
         }
         return merged
     }
@@ -164,7 +175,7 @@ extension JSONTree {
 
     /// A form of a string in which capital and small letters are equal.
     fileprivate var caseless: JSONTree {
-        guard case .string(let text) = self else { return self }
+        guard case .string(let text, _) = self else { return self }
         return .string(text.map { $0 | 0x20 })
     }
 
@@ -182,11 +193,11 @@ extension JSONTree {
 
     /// Returns whether a known tree can have come from this stored tree. Values of different kinds can agree, because a
     /// date may be stored as a string and encoded as a number.
-    fileprivate func agrees(with known: JSONTree) -> Bool {
+    func agrees(with known: JSONTree) -> Bool {
         switch (self, known) {
         case (.object(let stored), .object(let known)):
             return known.allSatisfy { stored[$0.key]?.agrees(with: $0.value) ?? true }
-        case (.string(let stored), .string(let known)):
+        case (.string(let stored, _), .string(let known, _)):
             // A UUID is encoded in capitals, however it was stored.
             return stored.elementsEqual(known) { $0 | 0x20 == $1 | 0x20 }
         case (.literal(let stored), .literal(let known)):
@@ -222,9 +233,9 @@ extension ValueCoding {
         } catch {
             throw refusal(error.description)
         }
-        if merged == changed { return newBytes }
-        // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
         let result = merged.bytes
+        if result == changed.bytes { return newBytes }
+        // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
         if JSONTree(try bytes(value(result)))?.unordered == changed.unordered { return result }
         guard UnknownFields.exist(in: original, known: known) else { return newBytes }
         throw refusal(

@@ -8,8 +8,20 @@ import Foundation
 /// Converts values to and from the bytes of a node. Conformances are looked up at run time, so a type has the same
 /// encoding even where generic code knows it only as `Codable`.
 struct ValueCoding<Value>: Sendable {
-    let value: @Sendable ([UInt8]) throws -> Value
-    let bytes: @Sendable (Value) throws -> [UInt8]
+    /// The type's conversions, which know nothing of defaults.
+    let read: @Sendable ([UInt8]) throws -> Value
+    let write: @Sendable (Value) throws -> [UInt8]
+    /// The values of the fields that stored JSON lacks. Only a live setting has them.
+    var defaults: DefaultFields?
+
+    func value(_ bytes: [UInt8]) throws -> Value { try read(defaults?.complete(bytes) { $0 } ?? bytes) }
+
+    /// Encodes a value. `Codable` leaves out a field that is `nil`, which would then be read as its default, so such a
+    /// field is written as `null`.
+    func bytes(_ value: Value) throws -> [UInt8] {
+        let bytes = try write(value)
+        return defaults?.complete(bytes) { _ in .null } ?? bytes
+    }
 
     /// Decodes a value. A `DecodingError` keeps its case and its keys, and its description also names `place`.
     func decode(_ bytes: [UInt8], in place: @autoclosure () -> String) throws -> Value {
@@ -22,7 +34,7 @@ struct ValueCoding<Value>: Sendable {
 }
 
 extension Swift.DecodingError {
-    fileprivate func naming(_ place: String) -> Self {
+    func naming(_ place: String) -> Self {
         func named(_ context: Context) -> Context {
             Context(
                 codingPath: context.codingPath, debugDescription: "In \(place): \(context.debugDescription)",
@@ -36,6 +48,13 @@ extension Swift.DecodingError {
         @unknown default: self
         }
     }
+}
+
+/// Encodes a value as JSON. Keys are sorted, so that equal values give equal bytes.
+func standardJSON(of value: some Encodable) throws -> [UInt8] {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    return Array(try encoder.encode(value))
 }
 
 /// Returns whether `JSONDecoder` accepts a document. It does not check the values that a type leaves unread.
@@ -53,43 +72,41 @@ func isAcceptedByJSONDecoder(_ document: [UInt8]) -> Bool {
         return try Date(from: decoder)
     } catch Swift.DecodingError.typeMismatch {
         let container = try decoder.singleValueContainer()
-        guard let seconds = TimestampText.seconds(try container.decode(String.self)) else {
+        guard let date = Date(typed: try container.decode(String.self)) else {
             throw Swift.DecodingError.dataCorruptedError(
                 in: container, debugDescription: "Expected an ISO 8601 date such as 2027-03-01T09:30:00Z.")
         }
-        return Date(timeIntervalSince1970: seconds)
+        return date
     }
 }
 
 extension ValueCoding where Value: Codable & Sendable {
-    /// The JSON coding. Keys are sorted, so that equal values give equal bytes.
+    /// The JSON coding for values that programs exchange.
     static var json: Self {
         Self {
             let decoder = JSONDecoder()
             decoder.dateDecodingStrategy = .custom(decodeDate)
             return try decoder.decode(Value.self, from: Data($0))
-        } bytes: {
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            return Array(try encoder.encode($0))
+        } write: {
+            try standardJSON(of: $0)
         }
     }
 
     /// The type's ``QueueItem`` coding if it conforms. Otherwise `Data` is stored unchanged, and other types as JSON.
-    static var codableItem: Self { (Value.self as? any QueueItem.Type)?.itemCoding as? Self ?? ordinary }
+    static var codableItem: Self { (Value.self as? any QueueItem.Type)?.itemCoding as? Self ?? data ?? json }
 
     /// The type's ``ConfigurationValue`` coding if it conforms. Otherwise `Data` is stored unchanged, and other types
     /// as JSON.
     static var codableConfiguration: Self {
-        (Value.self as? any ConfigurationValue.Type)?.configurationCoding as? Self ?? ordinary
+        (Value.self as? any ConfigurationValue.Type)?.configurationCoding as? Self ?? data ?? typedJSON
     }
 
-    private static var ordinary: Self {
+    private static var data: Self? {
         ValueCoding<Data> {
             Data($0)
-        } bytes: {
+        } write: {
             Array($0)
-        } as? Self ?? json
+        } as? Self
     }
 }
 
@@ -97,7 +114,7 @@ extension ValueCoding where Value: QueueItem {
     static var item: Self {
         Self {
             try Value(queueBytes: $0)
-        } bytes: {
+        } write: {
             try $0.queueBytes()
         }
     }
@@ -107,7 +124,7 @@ extension ValueCoding where Value: ConfigurationValue {
     static var configuration: Self {
         Self {
             try Value(configurationBytes: $0)
-        } bytes: {
+        } write: {
             try $0.configurationBytes()
         }
     }

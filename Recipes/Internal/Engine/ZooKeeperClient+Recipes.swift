@@ -5,7 +5,7 @@ extension ZooKeeperClient {
     // MARK: - Reading
 
     /// Returns the data of a node, or `nil` if the node does not exist.
-    func dataIfPresent(at path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+    package func dataIfPresent(at path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
         -> NodeData?
     {
         do {

@@ -18,9 +18,9 @@ package enum RecipeRecords {
         package let runs: [Run]
 
         package init?(_ data: [UInt8], written: Int64) {
-            guard let json = RecordReader.read(data), let text = json["timetable"].asString else { return nil }
+            guard let json = RecipeRecords.read(data), let text = json["timetable"].asString else { return nil }
             (timetable, next) = (text, json["next"].asInteger)
-            runs = json["runs"].asArray.reversed().map { run in
+            runs = (json["runs"].elements ?? []).reversed().map { run in
                 let outcome = run["outcome"].asString ?? ""
                 return Run(
                     due: run["due"].asInteger,
@@ -36,9 +36,9 @@ package enum RecipeRecords {
         package let pausedSince, requested: Int64?
 
         package init?(_ data: [UInt8], written: Int64) {
-            guard let json = RecordReader.read(data) else { return nil }
-            let time = { (value: JSON) -> Int64? in value.asInteger.map { $0 == -1 ? written : $0 } }
-            let pause = json["pauses"].asArray.last ?? .null
+            guard let json = RecipeRecords.read(data) else { return nil }
+            let time = { (value: JSONTree) -> Int64? in value.asInteger.map { $0 == -1 ? written : $0 } }
+            let pause = (json["pauses"].elements ?? []).last ?? .null
             pausedSince = pause["until"].asInteger == nil ? time(pause["from"]) : nil
             requested = time(json["requested"])
         }
@@ -51,9 +51,9 @@ package enum RecipeRecords {
         package var isDecided: Bool { phase == "committed" || phase == "aborted" }
 
         package init?(_ data: [UInt8]) {
-            guard let json = RecordReader.read(data), let text = json["phase"].asString else { return nil }
+            guard let json = RecipeRecords.read(data), let text = json["phase"].asString else { return nil }
             (phase, reason) = (text, json["reason"].asString ?? "")
-            participants = json["participants"].asArray.compactMap(\.asString)
+            participants = (json["participants"].elements ?? []).compactMap(\.asString)
         }
     }
 
@@ -64,7 +64,7 @@ package enum RecipeRecords {
         package let total: Int64?
 
         package init?(_ data: [UInt8]) {
-            guard let json = RecordReader.read(data), let number = json["done"].asInteger else { return nil }
+            guard let json = RecipeRecords.read(data), let number = json["done"].asInteger else { return nil }
             (done, total) = (number, json["total"].asInteger)
             (state, text) = (json["state"].asString ?? "", json["text"].asString ?? "")
         }
@@ -77,9 +77,9 @@ package enum RecipeRecords {
         package let isEnabled: Bool
 
         package init?(_ data: [UInt8]) {
-            guard let json = RecordReader.read(data) else { return nil }
+            guard let json = RecipeRecords.read(data) else { return nil }
             (address, port) = (json["address"].asString, json["port"].asInteger ?? json["sslPort"].asInteger)
-            isEnabled = json["enabled"] != .bool(false)
+            isEnabled = json["enabled"].asLiteral != "false"
         }
     }
 
@@ -103,12 +103,16 @@ package enum RecipeRecords {
     /// Decodes the sequence numbers of the last commands that a command channel's client has applied and started. A
     /// number is -1 if there is no such command.
     package static func commandProgress(_ data: [UInt8]) -> (applied: Int64, started: Int64)? {
-        guard let json = RecordReader.read(data), let applied = json["applied"].asInteger else { return nil }
+        guard let json = RecipeRecords.read(data), let applied = json["applied"].asInteger else { return nil }
         return (applied, json["started"].asInteger ?? applied)
     }
 
     /// Decodes a partitioner's assignment, which maps each share of the work to the member that should own it.
     package static func assignment(_ data: [UInt8]) -> [(share: String, member: String)]? {
-        RecordReader.read(data)?["owners"].asObject.map { ($0.key, $0.value.asString ?? "") }
+        RecipeRecords.read(data)?["owners"].sortedMembers.map {
+            (String(decoding: $0.key, as: UTF8.self), $0.value.asString ?? "")
+        }
     }
+
+    private static func read(_ data: [UInt8]) -> JSONTree? { JSONTree(data, depthLimit: 16) }
 }

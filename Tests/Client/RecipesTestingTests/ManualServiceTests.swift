@@ -22,6 +22,7 @@ private struct ManualServices: Sendable {
         try await withEnsembleClient(connectingTo: servers, stopsOnSignal: true) { ensemble in
             let limits = LiveConfiguration(
                 ensemble, at: "/config/limits", default: Limits(rate: 100))
+            try await limits.ready()
             let billing = Singleton(ensemble, at: "/singletons/billing")
             try await withThrowingTaskGroup { group in
                 group.addTask {

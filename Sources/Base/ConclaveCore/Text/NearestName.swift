@@ -18,6 +18,15 @@ package enum NearestName {
         return best?.candidate
     }
 
+    /// Returns whether two names differ by at most one typo, apart from their ``plain(_:)`` form.
+    package static func areAlike(_ left: String, _ right: String) -> Bool {
+        let (left, right) = (plain(left).unicodeScalars.prefix(64), plain(right).unicodeScalars.prefix(64))
+        return distance(Array(left), Array(right), limit: 1) != nil
+    }
+
+    /// Returns a form of a name that is the same for `maxRate`, `MaxRate`, `max_rate` and `max-rate`.
+    package static func plain(_ name: String) -> String { name.lowercased().filter { $0 != "_" && $0 != "-" } }
+
     /// Returns the edit distance, counting insertions, deletions, substitutions and swaps of adjacent characters, or
     /// `nil` if it exceeds the limit.
     private static func distance(_ left: [Unicode.Scalar], _ right: [Unicode.Scalar], limit: Int) -> Int? {

@@ -1,8 +1,17 @@
+import ConclaveCore
+
 /// Describes the errors of `Codable` in terms of the program's types alone.
 ///
 /// The standard descriptions cannot be logged. Their texts and underlying errors quote numbers, raw values and stray
 /// characters, and their coding paths contain the keys of dictionaries.
-enum CodingErrorText {
+package enum CodingErrorText {
+    /// The underlying error with which the library's own decoder says what a value must be, such as `a valid UInt16`.
+    package struct Requirement: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(_ description: String) { self.description = description }
+    }
+
     /// How deep, and through how many properties of each value, the search for a wrapped error goes.
     private static let (depthLimit, widthLimit) = (4, 32)
 
@@ -29,10 +38,12 @@ enum CodingErrorText {
     private static func problem(_ error: Swift.DecodingError) -> String {
         switch error {
         case .keyNotFound(let key, let context): return "\(subject(context.codingPath + [key])) is missing"
-        case .typeMismatch(let type, let context): return "\(subject(context.codingPath)) is not of the type \(type)"
+        case .typeMismatch(let type, let context):
+            return explanation(in: context) ?? "\(subject(context.codingPath)) is not of the type \(type)"
         case .valueNotFound(let type, let context):
             return "\(subject(context.codingPath)) is null or absent, but must be of the type \(type)"
         case .dataCorrupted(let context):
+            if let text = explanation(in: context) { return text }
             // `JSONDecoder` reports both bad syntax and a number that does not fit its type without a path.
             return context.codingPath.isEmpty
                 ? "it is malformed, or has a value that does not fit its type"
@@ -41,9 +52,17 @@ enum CodingErrorText {
         }
     }
 
-    /// Names the place that a coding path leads to, such as `the field "hosts[2].port"`.
+    private static func explanation(in context: Swift.DecodingError.Context) -> String? {
+        if let error = context.underlyingError as? JSONDocument.SyntaxError { return error.description }
+        return (context.underlyingError as? Requirement).map { "\(subject(context.codingPath)) is not \($0)" }
+    }
+
     private static func subject(_ path: [any CodingKey]) -> String {
-        guard !path.isEmpty else { return "the top level" }
+        path.isEmpty ? "the top level" : "the field \"\(text(of: path))\""
+    }
+
+    /// Names the place that a coding path leads to, such as `hosts[2].port`. The key of a dictionary appears as `*`.
+    package static func text(of path: [any CodingKey]) -> String {
         var text = ""
         for key in path {
             if let index = key.intValue, key.stringValue == "Index \(index)" {
@@ -52,7 +71,7 @@ enum CodingErrorText {
                 text += (text.isEmpty ? "" : ".") + (isDeclared(key) ? key.stringValue : "*")
             }
         }
-        return "the field \"\(text)\""
+        return text
     }
 
     /// Returns whether a key is a plain case of an enum such as `CodingKeys`. Any other key may come from the data.

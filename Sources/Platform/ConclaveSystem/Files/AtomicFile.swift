@@ -6,15 +6,22 @@ package enum AtomicFile {
     /// the old file's mode, and its owner and group where permitted.
     package static func write(_ bytes: [UInt8], to name: String) throws(SystemError) {
         let path = resolved(name)
+        var link = stat()
+        if stat(path, &link) != 0, lstat(path, &link) == 0 {
+            throw SystemError("it is a dangling symbolic link", errno: .invalid)
+        }
+        try replace(path, with: bytes, modeIfNew: 0o666)
+    }
+
+    /// Works like ``write(_:to:)``, but replaces a symbolic link instead of following it.
+    package static func replace(_ path: String, with bytes: [UInt8], modeIfNew: UInt16) throws(SystemError) {
         var old = stat()
         let exists = stat(path, &old) == 0
-        if let reason = exists ? obstacle(old) : lstat(path, &old) == 0 ? "it is a dangling symbolic link" : nil {
-            throw SystemError(reason, errno: .invalid)
-        }
+        if exists, let reason = obstacle(old) { throw SystemError(reason, errno: .invalid) }
         let folder = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[...$0]) } ?? "./"
         // The name starts with a dot, so that programs that read every file in the directory skip it.
         let temporary = "\(folder).conclave-\(String(UInt64.random(in: .min ... .max), radix: 16))"
-        let number = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, exists ? 0o600 : 0o666)
+        let number = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, exists ? 0o600 : mode_t(modeIfNew))
         guard number >= 0 else { throw SystemError("create a file in \(folder)") }
         let file = FileDescriptor(rawValue: number)
         defer {

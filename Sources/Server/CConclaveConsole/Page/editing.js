@@ -16,6 +16,18 @@ function jsonProblem(source) {
 }
 const resemblesJSON = source => /^\s*[[{]/.test(source);
 
+// Settings may have comments and trailing commas. Blanks take their place, so that errors name the right position.
+function strictJSON(source) {
+  const blank = token => token[0] === '"' ? token : token.replace(/[^\n]/g, ' ');
+  return source.replace(/"(?:[^"\\]|\\.)*"?|\/\/.*|\/\*[^]*?\*\//g, blank).replace(/"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/g, blank);
+}
+
+// The reason why a setting that was JSON, or looks like it, cannot be read; null if there is none.
+export function settingProblem(before, after) {
+  const [old, edited] = [before, after].map(strictJSON);
+  return indentedJSON(old) != null || /^\s*(\{|\[[^a-z])/i.test(edited) ? jsonProblem(edited) : null;
+}
+
 // Null unless it is an object or an array. Only white space changes: parsing would round large numbers and drop keys.
 export function indentedJSON(source) {
   if (!resemblesJSON(source) || jsonProblem(source)) return null;

@@ -1,5 +1,6 @@
 // The dialogs behind the buttons of recipes. The server says which there are, and what their requests carry.
 import {$, button, bytesOf, choice, counted, decode, dialog, field, hex, make, remark, set, text, visible} from './parts.js';
+import {settingProblem} from './editing.js';
 import {ask} from './requests.js';
 
 async function readRevision(path) {
@@ -7,14 +8,6 @@ async function readRevision(path) {
   const bytes = bytesOf(node);
   const isCut = bytes.length < node.size;
   return {version: node.version, czxid: node.czxid, bytes, isCut, content: decode(bytes, isCut)};
-}
-
-function isStructuredJSON(content) {
-  try {
-    return typeof JSON.parse(content) === 'object';
-  } catch {
-    return false;
-  }
 }
 
 // Pairs of a sign and a line, by the longest common subsequence. Beyond a million pairs only the equal ends count.
@@ -87,9 +80,10 @@ const recipeDialogs = {
       field('Value', 'data', {value: content, rows: 10, spellcheck: false}, 'textarea'),
       remark('Subscribers get it at once. The validation in your publishers does not run here.'),
     ], value => {
-      if (isStructuredJSON(content) && !isStructuredJSON(value('data')) && warned !== value('data')) {
+      const problem = settingProblem(content, value('data'));
+      if (problem && warned !== value('data')) {
         warned = value('data');
-        throw new Error('The value in force is JSON, and this is not. Publish again if you mean it.');
+        throw new Error(`This is not JSON: ${problem}. Publish again if you mean it.`);
       }
       return ask('set', {path, version, czxid}, value('data'));
     });

@@ -43,8 +43,10 @@ enum RecipeWrites {
     static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) -> ClientRequest {
         guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
             let history = root[ConfigurationChild.history], let folder = history.path,
-            let newest = history.youngest(1).first.flatMap({ VersionName(String(bytes: $0.name)) }),
-            newest.version <= stat.version, !isSequentialLog(history, below: root)
+            let listed = history.stat, let newest = history.youngest(1).first,
+            let name = VersionName(String(bytes: newest.name)),
+            name.isNewest(
+                ofHistory: listed, of: stat, holdsValue: !newest.preview.isEmpty && newest.preview == root.preview)
         else { return .setData(path: path, data: data, version: version) }
         let old = version == -1 ? stat.version : version
         // Apply only the global history limit. The publishers' own limit is not stored in the tree, and the next
@@ -54,18 +56,6 @@ enum RecipeWrites {
         writes += surplus.map { .delete(path: $0, version: -1) }
         writes.append(create(folder.appending(VersionName(old &+ 1).text.utf8), data, like: root))
         return .multi(writes)
-    }
-
-    /// Returns whether the children of `history` are an application's sequential nodes instead of a configuration's
-    /// revisions. Adding a revision there could take the next sequence number and block all further sequential creates.
-    ///
-    /// A real history is numbered like sequential nodes only if it was created together with its value, or is a copy of
-    /// such a history.
-    private static func isSequentialLog(_ history: RecipeNode, below root: RecipeNode) -> Bool {
-        guard let stat = history.stat, let newest = history.youngest(1).first, let name = SequentialName(newest.name),
-            name.number < Int(SequentialName.nextNumber(below: stat))
-        else { return false }
-        return stat.czxid != root.stat?.czxid && (newest.preview.isEmpty || newest.preview != root.preview)
     }
 
     static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {

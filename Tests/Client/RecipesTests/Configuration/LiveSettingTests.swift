@@ -48,7 +48,7 @@ struct LiveSettingTests {
     }
 
     @Test(
-        "A live setting has the default, follows publications and returns to the default, without a warning",
+        "A live setting has the default, follows publications, and warns only when it returns to the default",
         .alsoOnSockets)
     func follows() async throws {
         try await Self.run { scene in
@@ -63,7 +63,8 @@ struct LiveSettingTests {
             try await scene.until { setting.revision == nil }
             #expect(setting.value == New())
             await setting.close()
-            #expect(setting.status == .ended(nil) && scene.warnings.isEmpty)
+            #expect(setting.status == .ended(nil))
+            #expect(scene.warnings.map(\.reason) == ["the default replaces version 1: the node was deleted"])
         }
     }
 
@@ -125,7 +126,7 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A live setting that sees the deletion sets its backup file aside without a warning")
+    @Test("A live setting that sees the deletion sets its backup file aside, and warns once")
     func backupAfterDeletion() async throws {
         try await Self.run { scene in
             try await scene.write(#"{"rate":5}"#)
@@ -137,7 +138,7 @@ struct LiveSettingTests {
             try await scene.client.deleteSubtree(scene.path)
             try await scene.until { setting.revision == nil }
             await setting.close()
-            #expect(FileManager.default.fileExists(atPath: scene.file + ".deleted") && scene.warnings.isEmpty)
+            #expect(FileManager.default.fileExists(atPath: scene.file + ".deleted") && scene.warnings.count == 1)
         }
     }
 
@@ -326,6 +327,59 @@ struct LiveSettingTests {
             #expect(try await updates.next()?.value == number)
             try await SharedValue<Int64>(scene.client, at: scene.path).set(number)
             #expect(try await counter.add(1).after == number + 1)
+        }
+    }
+
+    @Test("A live setting and its handle warn once about each revision with a misspelt key")
+    func slip() async throws {
+        try await Self.run { scene in
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: New())
+            for version in Int32(0)...1 {
+                try await scene.write(#"{"rate":5,"brust":7}"#)
+                try await scene.until { setting.revision?.version == version }
+                #expect(try await setting.shared.current()?.value == New(rate: 5))
+            }
+            let reason = #"is used, but may have a mistake: nothing reads "brust", and no value is given for "burst""#
+            #expect(scene.warnings.map(\.reason) == ["version 0 " + reason, "version 1 " + reason])
+        }
+    }
+
+    @Test("A field that a plain update clears stays cleared for a reader with a default")
+    func cleared() async throws {
+        struct Shop: Codable, ConfigurationValue {
+            var banner: String? = "sale"
+            var rates: [String: Int] = [:]
+        }
+        try await Self.run { scene in
+            try await scene.write(#"{"banner":"closed","rates":{"a":1}}"#)
+            try await SharedConfiguration<Shop>(scene.client, at: scene.path).update { _ in Shop(banner: nil) }
+            #expect(try await scene.stored() == #"{"banner":null,"rates":{}}"#)
+        }
+    }
+
+    @Test("A live update starts from the default in a new empty node, and from the value in use in an emptied one")
+    func emptyNode() async throws {
+        try await Self.run { scene in
+            try await scene.client.ensurePath(scene.path)
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: New())
+            try await setting.update { $0.rate = 5 }
+            try await scene.until { setting.value.rate == 5 }
+            try await scene.write("")
+            try await setting.update { $0.burst = 7 }
+            #expect(try await scene.stored() == #"{"burst":7,"rate":5}"#)
+        }
+    }
+
+    @Test("A new backup file is private, and an existing one keeps its mode")
+    func backupMode() async throws {
+        try await Self.run { scene in
+            let shared = SharedConfiguration<Old>(scene.client, at: scene.path, options: .init(backupFile: scene.file))
+            for mode in [0o600, 0o640] {
+                try await shared.publish(Old())
+                await shared.waitUntilBackedUp()
+                #expect(try FileManager.default.attributesOfItem(atPath: scene.file)[.posixPermissions] as? Int == mode)
+                try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: scene.file)
+            }
         }
     }
 }

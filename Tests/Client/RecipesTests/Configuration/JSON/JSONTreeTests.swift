@@ -42,11 +42,12 @@ struct JSONTreeTests {
         return bytes
     }
 
-    @Test("JSON numbers keep their digits, escapes are resolved, and the first of two equal keys wins")
+    @Test("JSON numbers and strings keep their spelling, escapes are resolved, and the first of two equal keys wins")
     func spelling() {
+        #expect(JSONTree(Array(#""\ud83d\ude00\/""#.utf8))?.asString == "😀/")
         #expect(
             Self.rewritten(#" {"b": [123456789012345678901234567890, 0.10,], "\u0061": "\ud83d\ude00\/", "b": 1,} "#)
-                == #"{"a":"😀/","b":[123456789012345678901234567890,0.10]}"#)
+                == #"{"a":"\ud83d\ude00\/","b":[123456789012345678901234567890,0.10]}"#)
     }
 
     @Test(
@@ -122,6 +123,55 @@ struct JSONTreeTests {
         #expect(TimestampText.seconds("1970-01-01T02:00+02") == 0)
         for text in ["2027-02-29", "2027-13-01", "2027-03-01T09:30:00", "2027-03-01T24:00Z", "2027-03-01T09:30Zx", ""] {
             #expect(TimestampText.seconds(text) == nil, "\(text)")
+        }
+    }
+
+    @Test("Comments may stand between any two tokens, and damaged comments never trap")
+    func fuzzedComments() {
+        var random = SeededRandom(seed: 80)
+        let tokens = ["{", #""a//b""#, ":", "[", "1", ",", #""/*""#, ",", "]", "}", ""]
+        let comments = ["", " ", "/**/", "/* \" * / \n */", "// \"é\r\n", "//\n"]
+        for _ in 0..<1_000 {
+            let text = tokens.map { comments[Int(random.next() % 6)] + $0 }.joined()
+            #expect(Self.rewritten(text) == #"{"a//b":[1,"/*"]}"#)
+            guard let parsed = JSONTree(Self.damage(Array(text.utf8), with: "/*\n\"", &random)) else { continue }
+            #expect(isAcceptedByJSONDecoder(parsed.bytes))
+        }
+    }
+
+    @Test(
+        "A syntax error names its line and column",
+        arguments: [
+            ("{\r\n \"é\": 1 \"b\": 2}", "at line 2, column 9, a comma or } is expected"),
+            ("\u{FEFF}[1, /* x", "at line 1, column 5, the comment is not closed"),
+            ("\n\nrate: 5", "at line 3, column 1, a JSON value is expected"),
+        ])
+    func places(text: String, expected: String) {
+        let error = #expect(throws: JSONDocument.SyntaxError.self) { try JSONDocument(Array(text.utf8)) }
+        #expect(error?.description == expected)
+    }
+
+    @Test("The decoder of settings accepts and refuses the same random values as Foundation's")
+    func fuzzedDecoding() {
+        enum Choice: Codable, Equatable { case a(a: Int?) }
+        struct Record: Codable, Equatable { var a: [Double?]? }
+        var random = SeededRandom(seed: 81)
+        func compare<Value: Codable & Equatable & Sendable>(_ type: Value.Type, _ bytes: [UInt8]) {
+            let (own, other) = (ValueCoding<Value>.typedJSON, ValueCoding<Value>.json)
+            #expect(
+                (try? own.value(bytes)) == (try? other.value(bytes)),
+                "\(type): \(String(decoding: bytes, as: UTF8.self))")
+        }
+        let types: [any (Codable & Equatable & Sendable).Type] = [
+            Int.self, UInt8.self, UInt64.self, [Int128].self, Double.self, Float.self, Decimal.self, Bool?.self,
+            URL.self,
+            Data.self, Date.self, [String?].self, [Int: Bool].self, Choice.self, Record.self, ClosedRange<Int>.self,
+        ]
+        let edges = ["-0", "1e-999", "1e999", "256", "1.0", "5e-324", #"{"a":{}}"#, #"{"1":true}"#].map {
+            Array($0.utf8)
+        }
+        for bytes in edges + (0..<300).map({ _ in Self.tree(depth: 2, &random).bytes }) {
+            for type in types { compare(type, bytes) }
         }
     }
 }

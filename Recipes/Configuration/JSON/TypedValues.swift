@@ -1,0 +1,94 @@
+import ConclaveCore
+
+#if canImport(FoundationEssentials)
+import FoundationEssentials
+#else
+import Foundation
+#endif
+
+// The values that have no fields of their own, and the ways in which people type them.
+
+extension TreeDecoder {
+    /// The types that `JSONDecoder` reads, so that its rules for them apply unchanged. A time zone, a locale and a
+    /// calendar are encoded as objects, but their keys must not be mixed with those of a default.
+    private static let leafTypes: Set<ObjectIdentifier> = {
+        let types: [Any.Type] = [
+            Bool.self, String.self, Double.self, Float.self, Int.self, Int8.self, Int16.self, Int32.self, Int64.self,
+            Int128.self, UInt.self, UInt8.self, UInt16.self, UInt32.self, UInt64.self, UInt128.self, Decimal.self,
+            URL.self, Data.self, TimeZone.self, Locale.self, Calendar.self,
+        ]
+        return Set(types.map(ObjectIdentifier.init))
+    }()
+
+    /// Decodes a value that has no fields. Returns `nil` for a type that decodes itself.
+    func leaf<Value: Decodable>(_ type: Value.Type) throws -> Value? {
+        if type == Date.self { return try date() as? Value }
+        if type == Duration.self { return try duration() as? Value }
+        guard Self.leafTypes.contains(ObjectIdentifier(type)) else { return nil }
+        if let value = plainValue(type) { return value }
+        do {
+            return try JSONDecoder().decode(type, from: Data(tree.bytes))
+        } catch Swift.DecodingError.dataCorrupted {
+            throw Swift.DecodingError.dataCorrupted(context(requiring: "a valid \(type)"))
+        } catch {
+            throw mismatch(type)
+        }
+    }
+
+    /// Reads the most common values without the cost of a `JSONDecoder`.
+    private func plainValue<Value>(_ type: Value.Type) -> Value? {
+        guard let text = tree.asLiteral else { return type == String.self ? tree.asString as? Value : nil }
+        if type == Int.self { return Int(text) as? Value }
+        if type == Bool.self { return Bool(text) as? Value }
+        if type == Double.self { return Double(text).flatMap { $0.isNormal ? $0 as? Value : nil } }
+        return (type as? any FixedWidthInteger.Type)?.init(text) as? Value
+    }
+
+    private func date() throws -> Date {
+        let requirement = #"a Date such as "2027-03-01" or "2027-03-01T09:30:00Z""#
+        guard let text = tree.asString else {
+            do { return try Date(from: self) } catch { throw mismatch(Date.self, requiring: requirement) }
+        }
+        guard let date = Date(typed: text) else {
+            throw Swift.DecodingError.dataCorrupted(context(requiring: requirement))
+        }
+        return date
+    }
+
+    private func duration() throws -> Duration {
+        if tree.elements != nil { return try Duration(from: self) }
+        if let duration = tree.asString.flatMap(Duration.init(typed:)) { return duration }
+        throw mismatch(Duration.self, requiring: #"a Duration, which needs quotes and a unit, as in "250ms" or "30s""#)
+    }
+}
+
+extension Date {
+    init?(typed text: String) {
+        guard let seconds = TimestampText.seconds(text) else { return nil }
+        self.init(timeIntervalSince1970: seconds)
+    }
+}
+
+extension Duration {
+    /// The tool's options take a bare number as seconds, but the author of a setting may as well mean milliseconds.
+    fileprivate init?(typed text: String) {
+        guard text.last?.isLetter == true, let duration = WrittenDuration.parse(text) else { return nil }
+        self = duration
+    }
+}
+
+extension JSONTree {
+    /// A form that is the same for a value as it was typed and as `Codable` writes it again.
+    var meaning: JSONTree {
+        func number(_ text: String) -> JSONTree {
+            .literal(Array((Int(text)?.description ?? Decimal(string: text)?.description ?? text).utf8))
+        }
+        if let members { return .object(members.filter { $0.value != .null }.mapValues(\.meaning)) }
+        if let elements { return .array(elements.map(\.meaning)) }
+        guard let text = asString else { return asLiteral.map(number) ?? self }
+        if let date = Date(typed: text) { return number("\(date.timeIntervalSinceReferenceDate)") }
+        if let id = UUID(uuidString: text) { return .string(Array(id.uuidString.utf8)) }
+        // A duration can always be encoded.
+        return Duration(typed: text).flatMap { try? JSONTree(ValueCoding.json.bytes($0)) } ?? self
+    }
+}

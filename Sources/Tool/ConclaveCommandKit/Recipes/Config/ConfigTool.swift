@@ -12,6 +12,8 @@ package enum ConfigTool: ToolCommand {
     static let expect = OptionSpecification(
         "--expect", value: "VERSION",
         for: ["set rollback": "write only if this is the current version; 'none' requires that no value exists"])
+    static let merge = OptionSpecification(
+        "--merge", for: ["set": "change only the given JSON fields; null removes a field (RFC 7386)"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
         for: ["watch": "exit after this many values", "history": "print at most this many (default: 100)"])
@@ -41,12 +43,15 @@ package enum ConfigTool: ToolCommand {
             .init("answers", "PATH", arguments: 1...1, help: "print which subscriber has applied which version"),
         ],
         examples: """
-            conclave config set /config/limits '{"rate": 100}'
+            conclave config set /config/limits '{"rate": 100, "burst": 10}' --history 20
+            conclave config set /config/limits '{"rate": 200}' --merge
             conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
             """,
         details: """
             If values change faster than the watch action can print them, it skips some, but never the newest. The \
-            history and rollback actions need versions that were published with --history.
+            history and rollback actions need a history, which --history begins. The set action continues an \
+            existing history, but trims it only if --history is given. Before it writes, it warns about broken JSON \
+            and names the keys that it drops.
 
             COMMAND runs at startup and after each change, once the --output file has been written. Runs never \
             overlap, and each lasts until all its child processes except daemons have exited. COMMAND receives the \
@@ -54,7 +59,7 @@ package enum ConfigTool: ToolCommand {
             CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure \
             and continues with the next value.
             """,
-        options: [json, latest, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
+        options: [json, latest, merge, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
         rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses)
 
@@ -69,7 +74,7 @@ package enum ConfigTool: ToolCommand {
         let shown = try arguments.integer(count, in: 1...Int.max)
         let receiver = try ValueReceiver(arguments, context)
         let new = action == "set" ? try await arguments.value(at: 2) : []
-        if action == "set", new.isEmpty, arguments.positional.count == 2 {
+        if action == "set", new.isEmpty, arguments.positional.count == 2, !arguments.has(merge) {
             context.console.errorLine(
                 "\(Tool.name) config: VALUE is missing and the standard input is empty; publishing an empty value")
         }
@@ -98,7 +103,12 @@ package enum ConfigTool: ToolCommand {
                 } else {
                     show(revision, arguments, context)
                 }
-            case "set": try await set(value, to: new, expectation, arguments, context)
+            case "set":
+                let writer = SettingWriter(client: client, path: path, historyLimit: kept, expectation: expectation) {
+                    context.console.errorLine("\(Tool.name) config: warning: \($0)")
+                }
+                report(
+                    try await arguments.has(merge) ? writer.merge(new) : writer.replace(with: new), arguments, context)
             case "history":
                 for revision in try await value.history(limit: shown ?? 100) { list(revision, arguments, context) }
             case "rollback":
@@ -116,26 +126,6 @@ package enum ConfigTool: ToolCommand {
             throw UsageError("--expect must be a version or 'none', not \"\(text)\"")
         }
         return .version(version)
-    }
-
-    private static func set(
-        _ value: Value, to bytes: [UInt8], _ expectation: Value.Expectation, _ arguments: Arguments,
-        _ context: ToolContext
-    ) async throws {
-        var replacesJSON = false
-        if JSONTree(bytes) == nil {
-            do {
-                replacesJSON = try await value.current().flatMap { JSONTree($0.value) } != nil
-            } catch let error as ZooKeeperError where error.code == .noAuth {
-                // A client may be allowed to write a node that it may not read.
-            }
-        }
-        report(try await value.publish(bytes, expecting: expectation), arguments, context)
-        if replacesJSON {
-            context.console.errorLine(
-                "\(Tool.name) config: warning: the previous value of \(arguments.positional[1]) was JSON and the new "
-                    + "one is not, so subscribers that expect JSON will ignore it")
-        }
     }
 
     private static func version(_ arguments: Arguments) throws(UsageError) -> Int32 {

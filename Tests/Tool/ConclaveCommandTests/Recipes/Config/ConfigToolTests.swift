@@ -88,7 +88,7 @@ struct ConfigToolTests {
         }
     }
 
-    @Test("`config set` warns only when it replaces JSON with a value that is not JSON, and still publishes it")
+    @Test("`config set` warns when it replaces JSON with a value that is not JSON, and still publishes it")
     func replacingJSON() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
@@ -122,6 +122,63 @@ struct ConfigToolTests {
             try await value.acknowledge(revision, as: "host-7", refusal: "no room")
             #expect(await tool.run("config", "answers", "/c/a").output == "host-7 refused version 3: no room\n")
             await client.close()
+        }
+    }
+
+    @Test(
+        "`config set` warns about broken JSON, repeated keys and dropped keys, but not about other formats",
+        arguments: [
+            ("", #"{"a":1 "b":2}"#, "line 1, column 8"), ("", #"{"a":1,"a":2}"#, #"repeats the key "a""#),
+            (#"{"a":{"b":1,"c":2},"d":3}"#, #"{"a":{"b":2}}"#, #"drops "a.c", "d";"#), ("", "[section]\na=1", nil),
+            ("{}", "// why\n{\"a\":1}", nil),
+        ] as [(String, String, String?)])
+    func warnings(old: String, new: String, expected: String?) {
+        let warnings = SettingEdit(replacing: Array(old.utf8), with: Array(new.utf8), at: "/c").warnings
+        #expect(warnings.map { $0.contains(expected ?? "") } == (expected == nil ? [] : [true]), "\(warnings)")
+    }
+
+    @Test("`config set --merge` loses no concurrent change, and writes nothing if the JSON or the version is wrong")
+    func merge() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            await withTaskGroup { group in
+                for key in ["a", "b", "c", "d"] {
+                    let tool = ToolFixture(server: server.connectString)
+                    group.addTask {
+                        await tool.run("config", "set", "/c", #"{"pool":{"\#(key)":1.50}}"#, "--merge").status
+                    }
+                }
+                for await status in group { #expect(status == 0) }
+            }
+            #expect(await tool.run("config", "set", "/c", "{pool}", "--merge").status == 1)
+            #expect(await tool.run("config", "set", "/c", "{}", "--merge", "--expect", "2").status == 1)
+            let result = await tool.run(
+                "config", "set", "/c", #"{"pool":{"a":null},"Pool":[]}"#, "--merge", "--expect", "3")
+            #expect(result.output == "version 4\n" && result.errors.contains(#"did you mean "pool"?"#))
+            #expect(await tool.run("config", "get", "/c").output == #"{"Pool":[],"pool":{"b":1.50,"c":1.50,"d":1.50}}"#)
+        }
+    }
+
+    @Test("`config set` continues a history with the value's ACL, but not an application's sequential nodes")
+    func continuedHistory() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                _ = await tool.run("config", "set", "/c", "first", "--history", "5")
+                let acl = [ACL(.all, for: Identity(scheme: "ip", id: "127.0.0.1"))]
+                try await client.setACL(of: "/c", to: acl)
+                for value in ["good", "bad"] { #expect(await tool.run("config", "set", "/c", value).errors == "") }
+                #expect(try await client.acl(of: "/c/history/0000000001").acl == acl)
+                _ = await tool.run("config", "rollback", "/c", "1")
+                #expect(await tool.run("config", "get", "/c").output == "good")
+                let large = await tool.run("config", "set", "/c", String(repeating: "x", count: 600_000))
+                #expect(large.status == 0 && large.errors.contains("cannot be added to the history"))
+
+                for path in ["/log", "/log/history"] { try await client.create(path, []) }
+                try await client.create("/log/history/", [1], mode: .persistentSequential)
+                #expect(await tool.run("config", "set", "/log", "value").status == 0)
+                #expect(try await client.children(of: "/log/history").names.count == 1)
+            }
         }
     }
 }

@@ -142,25 +142,22 @@ struct Ballot: Sendable {
     ) async throws(ZooKeeperError) -> (AgreementDecision, Reading) {
         let attempt = attempt ?? Attempt(client, path)
         var (end, needsWatch) = (end, true)
-        while true {
-            do throws(ZooKeeperError) {
-                let reading =
-                    needsWatch ? try Reading(try await attempt.watchData(at: path), at: path) : try await read()
-                if let decision = reading.record.decision { return (decision, reading) }
-                // After the prepare phase the next write is the final decision, so reading that write needs no new
-                // watch.
-                needsWatch = reading.record.phase == .asking
-                let now = client.runtime.now
-                end = min(end, now.advanced(by: reading.timeLeft))
-                if now < end {
-                    isOpen(reading)
-                    if try await attempt.wait(upTo: end.duration(since: now)) != nil { continue }
-                }
-                try await abort(because: nil)
-                needsWatch = false
-            } catch {
-                try await attempt.recover(from: error)
+        return try await attempt.until { () throws(ZooKeeperError) in
+            let reading =
+                needsWatch ? try Reading(try await attempt.watchData(at: path), at: path) : try await read()
+            if let decision = reading.record.decision { return (decision, reading) }
+            // After the prepare phase the next write is the final decision, so reading that write needs no new
+            // watch.
+            needsWatch = reading.record.phase == .asking
+            let now = client.runtime.now
+            end = min(end, now.advanced(by: reading.timeLeft))
+            if now < end {
+                isOpen(reading)
+                if try await attempt.wait(upTo: end.duration(since: now)) != nil { return nil }
             }
+            try await abort(because: nil)
+            needsWatch = false
+            return nil
         }
     }
 

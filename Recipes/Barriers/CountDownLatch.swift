@@ -63,13 +63,9 @@ public struct CountDownLatch: Sendable {
     /// Returns how many count-downs are still needed. Costs one request.
     public func remaining() async throws(ZooKeeperError) -> Int {
         try await Attempt.run(sessions, at: path, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
-            while true {
-                do throws(ZooKeeperError) {
-                    return try await remainingCount(of: try await attempt.client.data(at: path), attempt.client)
-                } catch {
-                    if error.code == .noNode { return count }
-                    try await attempt.recover(from: error)
-                }
+            try await attempt.repeating { () throws(ZooKeeperError) in
+                guard let latch = try await attempt.client.dataIfPresent(at: path) else { return count }
+                return try await remainingCount(of: latch, attempt.client)
             }
         }
     }

@@ -139,40 +139,36 @@ public struct DoubleBarrier: Sendable {
         let (created, first) = try await createMemberNode(nodes, attempt)
         var asked = first
         var members = arrivalTracker(nodes, departures)
-        while true {
-            do throws(ZooKeeperError) {
-                let look = asked.take()
-                if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
-                    if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
-                        // A stale `ready` node was removed. Restart the count of departures, so that its deletion is
-                        // not mistaken for a lost member.
-                        members = arrivalTracker(nodes, nil)
-                        continue
-                    }
-                } else {
-                    switch try await members.call(attempt, asked: look?.members) {
-                    case .open: break
-                    case .complete: if try await make(nodes.ready, data: [], members.version, attempt) { return }
-                    case .broken:
-                        guard
-                            try await make(
-                                nodes.ready, data: DoubleBarrierNodes.broken, members.version, attempt)
-                        else { continue }
-                        throw ZooKeeperError(.barrierBroken, path: path)
-                    case .incomplete:
-                        // An event on any node other than `ready` means that a member has arrived or left, so check
-                        // again.
-                        guard try await attempt.wait()?.isSameNode(as: nodes.ready) == true else { continue }
-                    }
+        // `badVersion` means that the round has ended since the members were listed.
+        return try await attempt.until(despite: [.badVersion]) { () throws(ZooKeeperError) in
+            let look = asked.take()
+            if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
+                if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
+                    // A stale `ready` node was removed. Restart the count of departures, so that its deletion is
+                    // not mistaken for a lost member.
+                    members = arrivalTracker(nodes, nil)
+                    return nil
                 }
-                // `ready` has been created. It may be gone again already, because kazoo's members delete it first when
-                // they leave.
-                if breaks, try await isBroken(nodes, attempt) { throw ZooKeeperError(.barrierBroken, path: path) }
-                return
-            } catch {
-                // The round has ended since the members were listed.
-                if error.code != .badVersion { try await attempt.recover(from: error) }
+            } else {
+                switch try await members.call(attempt, asked: look?.members) {
+                case .open: break
+                case .complete: if try await make(nodes.ready, data: [], members.version, attempt) { return () }
+                case .broken:
+                    guard
+                        try await make(
+                            nodes.ready, data: DoubleBarrierNodes.broken, members.version, attempt)
+                    else { return nil }
+                    throw ZooKeeperError(.barrierBroken, path: path)
+                case .incomplete:
+                    // An event on any node other than `ready` means that a member has arrived or left, so check
+                    // again.
+                    guard try await attempt.wait()?.isSameNode(as: nodes.ready) == true else { return nil }
+                }
             }
+            // `ready` has been created. It may be gone again already, because kazoo's members delete it first when
+            // they leave.
+            if breaks, try await isBroken(nodes, attempt) { throw ZooKeeperError(.barrierBroken, path: path) }
+            return ()
         }
     }
 
@@ -192,26 +188,23 @@ public struct DoubleBarrier: Sendable {
     ) async throws(ZooKeeperError) -> (created: Zxid, look: FirstReads?) {
         let client = attempt.client
         var parents = ParentCreator(path, of: client, acl: acl)
-        while true {
+        return try await attempt.until { () throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
-                do throws(ZooKeeperError) {
-                    var pipeline = Pipeline(client)
-                    parents.provide(in: &pipeline)
-                    let made = pipeline.create(nodes.own, Array(identity.utf8), mode: .ephemeral, acl: acl)
-                    let look = (pipeline.watchExists(nodes.ready), pipeline.names(below: path))
-                    await pipeline.send()
-                    defer { parents.found() }
-                    return (try await made.value().stat.czxid, look)
-                } catch let error where error.code == .noNode {
-                    try await parents.missed(attempt)
-                } catch let error where error.code == .nodeExists {
-                    guard let found = try await client.exists(nodes.own) else { continue }
-                    if found.ephemeralOwner == client.sessionID { return (found.czxid, nil) }
-                    try await client.deleteIfPresent(nodes.own)
-                }
-            } catch {
-                try await attempt.recover(from: error)
+                var pipeline = Pipeline(client)
+                parents.provide(in: &pipeline)
+                let made = pipeline.create(nodes.own, Array(identity.utf8), mode: .ephemeral, acl: acl)
+                let look = (pipeline.watchExists(nodes.ready), pipeline.names(below: path))
+                await pipeline.send()
+                defer { parents.found() }
+                return (try await made.value().stat.czxid, look)
+            } catch let error where error.code == .noNode {
+                try await parents.missed(attempt)
+            } catch let error where error.code == .nodeExists {
+                guard let found = try await client.exists(nodes.own) else { return nil }
+                if found.ephemeralOwner == client.sessionID { return (found.czxid, nil) }
+                try await client.deleteIfPresent(nodes.own)
             }
+            return nil
         }
     }
 

@@ -77,26 +77,22 @@ public final class DoubleBarrierMember: Sendable {
 
     /// Deletes this member's node, and waits until the other members of the round have deleted theirs.
     private func depart(_ attempt: Attempt) async throws(ZooKeeperError) {
-        while true {
-            do throws(ZooKeeperError) {
-                guard let children = try await list(attempt) else { return }
-                switch known.withLock({ nodes.leaving(among: children.names, of: &$0) }) {
-                case .remove: try await attempt.client.deleteIfPresent(nodes.own)
-                case .wait(let name):
-                    if try await attempt.watchExists(nodes.node(name)) != nil { _ = try await attempt.wait() }
-                case .end(let last):
-                    if last.contains(nodes.ready) {
-                        try await nodes.remove(last, endingRoundOf: children.stat, attempt.client)
-                    } else if !last.isEmpty {
-                        try await attempt.client.deleteIfPresent(nodes.own)
-                    }
-                    return
+        // `noNode` and `badVersion` mean that another member has deleted a node or written the parent.
+        try await attempt.until(despite: [.noNode, .badVersion]) { () throws(ZooKeeperError) in
+            guard let children = try await list(attempt) else { return () }
+            switch known.withLock({ nodes.leaving(among: children.names, of: &$0) }) {
+            case .remove: try await attempt.client.deleteIfPresent(nodes.own)
+            case .wait(let name):
+                if try await attempt.watchExists(nodes.node(name)) != nil { _ = try await attempt.wait() }
+            case .end(let last):
+                if last.contains(nodes.ready) {
+                    try await nodes.remove(last, endingRoundOf: children.stat, attempt.client)
+                } else if !last.isEmpty {
+                    try await attempt.client.deleteIfPresent(nodes.own)
                 }
-            } catch {
-                // `noNode` and `badVersion` mean that another member has deleted a node or written the parent, so just
-                // list again.
-                if error.code != .noNode, error.code != .badVersion { try await attempt.recover(from: error) }
+                return ()
             }
+            return nil
         }
     }
 

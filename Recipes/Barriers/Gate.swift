@@ -98,13 +98,8 @@ public struct Gate: Sendable {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         try await Attempt.run(sessions, at: path, by: deadline, afterLoss: .restarts) {
             attempt throws(ZooKeeperError) in
-            while true {
-                do throws(ZooKeeperError) {
-                    guard try await attempt.watchExists(path) != nil else { return }
-                    _ = try await attempt.wait()
-                } catch {
-                    try await attempt.recover(from: error)
-                }
+            try await attempt.repeating { () throws(ZooKeeperError) in
+                while try await attempt.watchExists(path) != nil { _ = try await attempt.wait() }
             }
         }
     }

@@ -180,36 +180,33 @@ extension CommandChannel {
             private let channel: CommandChannel
             private let number: Int32
             private var changes: Group.Changes.AsyncIterator?
-            private var following: SessionFollower
+            private let following: SessionFollower
             private var isOver = false
 
             init(channel: CommandChannel, number: Int32) {
                 self.channel = channel
                 self.number = number
-                following = SessionFollower(channel.sessions)
+                following = SessionFollower(reading: channel.path, from: channel.sessions)
             }
 
             /// The next status; `nil` at the end, and once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> CommandStatus? {
                 guard !isOver else { return nil }
-                while true {
-                    do {
-                        if changes == nil {
-                            guard let name = try await channel.command(number) else { return nil }
-                            // Acknowledgements are children of the command's node, so they can be watched like the
-                            // members of a group.
-                            let node = NodePath.text(of: name.text, below: channel.commandsPath)
-                            changes = Group(following.client, at: node).changes.makeAsyncIterator()
-                        }
-                        guard try await changes?.next() != nil else { return nil }
-                        let status = try await channel.status(of: number)
-                        isOver = status?.isComplete ?? true
-                        return status
-                    } catch {
-                        changes = nil
-                        guard try await following.goesOn(after: error, at: channel.path) else { return nil }
+                return try await following.next { _ throws(ZooKeeperError) -> CommandStatus?? in
+                    // An error discards the iterator, so that the next look begins again.
+                    var changes = self.changes.take()
+                    if changes == nil {
+                        guard let name = try await channel.command(number) else { return .some(nil) }
+                        // Acknowledgements are children of the command's node, so they can be watched like the
+                        // members of a group.
+                        let node = NodePath.text(of: name.text, below: channel.commandsPath)
+                        changes = Group(following.client, at: node).changes.makeAsyncIterator()
                     }
-                }
+                    guard try await changes?.next() != nil else { return .some(nil) }
+                    let status = try await channel.status(of: number)
+                    (self.changes, isOver) = (changes, status?.isComplete ?? true)
+                    return .some(status)
+                } ?? nil
             }
 
             /// Returns the next element, as `next()` does, for callers that are isolated to an actor.

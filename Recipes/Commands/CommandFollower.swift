@@ -25,22 +25,19 @@ final class CommandFollower {
 
     /// Reads the client's record, or creates it for a new client. Must be called before any other method.
     func enrol(startingAt start: CommandChannel.Start) async throws(ZooKeeperError) {
-        while true {
-            do throws(ZooKeeperError) {
-                if let found = try await client.dataIfPresent(at: record) {
-                    // The error below replaces the decoder's error, which could quote another application's data.
-                    guard let progress = try? CommandProgress(configurationBytes: found.bytes) else {
-                        throw ZooKeeperError(
-                            .dataInconsistency, path: record, message: "the record of this client cannot be read")
-                    }
-                    (self.progress, version) = (progress, found.stat.version)
-                    return
+        try await attempt.until { () throws(ZooKeeperError) in
+            if let found = try await client.dataIfPresent(at: record) {
+                // The error below replaces the decoder's error, which could quote another application's data.
+                guard let progress = try? CommandProgress(configurationBytes: found.bytes) else {
+                    throw ZooKeeperError(
+                        .dataInconsistency, path: record, message: "the record of this client cannot be read")
                 }
-                let last = start == .oldest ? nil : try await channel.commands().last
-                try await register(after: last?.sequence ?? -1)
-            } catch {
-                try await attempt.recover(from: error)
+                (self.progress, version) = (progress, found.stat.version)
+                return ()
             }
+            let last = start == .oldest ? nil : try await channel.commands().last
+            try await register(after: last?.sequence ?? -1)
+            return nil
         }
     }
 
@@ -61,27 +58,22 @@ final class CommandFollower {
     ///
     /// - Returns: the command and the path of its node.
     func next() async throws(ZooKeeperError) -> (command: Command, node: String) {
-        while true {
-            do throws(ZooKeeperError) {
-                guard let name = try await first() else {
-                    _ = try await attempt.wait()
-                    continue
-                }
-                let node = NodePath.text(of: name.text, below: channel.commandsPath)
-                // The command may have been withdrawn since the listing.
-                guard let found = try await client.dataIfPresent(at: node) else { continue }
-                let command = Command(
-                    number: name.sequence, data: found.bytes, publishedMilliseconds: found.stat.ctime,
-                    isRepeated: progress.started >= name.sequence,
-                    missed: Int(name.sequence) - Int(progress.applied) - 1)
-                if progress.started != command.number {
-                    try await write(CommandProgress(applied: progress.applied, started: command.number))
-                }
-                return (command, node)
-            } catch {
-                // If only the watch was removed, list the commands again, which sets a new watch.
-                if error.code != .noWatcher { try await attempt.recover(from: error) }
+        try await attempt.until(despite: [.noWatcher]) { () throws(ZooKeeperError) in
+            guard let name = try await first() else {
+                _ = try await attempt.wait()
+                return nil
             }
+            let node = NodePath.text(of: name.text, below: channel.commandsPath)
+            // The command may have been withdrawn since the listing.
+            guard let found = try await client.dataIfPresent(at: node) else { return nil }
+            let command = Command(
+                number: name.sequence, data: found.bytes, publishedMilliseconds: found.stat.ctime,
+                isRepeated: progress.started >= name.sequence,
+                missed: Int(name.sequence) - Int(progress.applied) - 1)
+            if progress.started != command.number {
+                try await write(CommandProgress(applied: progress.applied, started: command.number))
+            }
+            return (command, node)
         }
     }
 

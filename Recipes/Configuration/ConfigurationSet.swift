@@ -117,25 +117,22 @@ public struct ConfigurationSet: Sendable {
     /// form a consistent snapshot.
     private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
         var vanished = 0
-        while true {
-            do throws(ZooKeeperError) {
-                guard let pointer = try await attempt.client.dataIfPresent(at: path), !pointer.bytes.isEmpty else {
-                    return nil
-                }
-                guard let number = number(of: String(decoding: pointer.bytes, as: UTF8.self)) else {
-                    throw ZooKeeperError(.dataInconsistency, path: path, message: "the node's data names no version")
-                }
-                if let content = try await content(of: number, attempt.client) {
-                    return ConfigurationSnapshot(number: number, pointer: pointer.stat, content: content)
-                }
-                vanished += 1
-                guard vanished <= RecipeLimits.attempts.value else {
-                    throw ZooKeeperError(
-                        .dataInconsistency, path: path, message: "the node of the current version is missing")
-                }
-            } catch {
-                try await attempt.recover(from: error)
+        return try await attempt.until { () throws(ZooKeeperError) -> ConfigurationSnapshot?? in
+            guard let pointer = try await attempt.client.dataIfPresent(at: path), !pointer.bytes.isEmpty else {
+                return .some(nil)
             }
+            guard let number = number(of: String(decoding: pointer.bytes, as: UTF8.self)) else {
+                throw ZooKeeperError(.dataInconsistency, path: path, message: "the node's data names no version")
+            }
+            if let content = try await content(of: number, attempt.client) {
+                return ConfigurationSnapshot(number: number, pointer: pointer.stat, content: content)
+            }
+            vanished += 1
+            guard vanished <= RecipeLimits.attempts.value else {
+                throw ZooKeeperError(
+                    .dataInconsistency, path: path, message: "the node of the current version is missing")
+            }
+            return nil
         }
     }
 

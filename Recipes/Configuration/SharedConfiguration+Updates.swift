@@ -28,7 +28,7 @@ extension SharedConfiguration {
         /// An iterator over the revisions of a value.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let configuration: SharedConfiguration
-            private var following: SessionFollower
+            private let following: SessionFollower
             private var tracker = RevisionTracker()
             private var change: Watch?
             private var skipped = 0
@@ -40,7 +40,7 @@ extension SharedConfiguration {
 
             init(configuration: SharedConfiguration) {
                 self.configuration = configuration
-                following = SessionFollower(configuration.sessions)
+                following = SessionFollower(reading: configuration.path, from: configuration.sessions)
             }
 
             /// The next revision; `nil` once the task was cancelled.
@@ -62,28 +62,21 @@ extension SharedConfiguration {
 
             /// Waits for the next revision or change of session; returns `nil` if the task is cancelled.
             mutating func step() async throws(ZooKeeperError) -> Step? {
-                while true {
-                    do {
-                        if let change { _ = try await change.fired() }
-                        change = nil
-                        let node = try await readAndWatch()
-                        let isNewSession = hasNewSession
-                        hasNewSession = false
-                        guard let node else { continue }
-                        if let step = newRevision(node) { return step }
-                        // If the data is unchanged, the last delivered revision still applies, unless the node was
-                        // recreated or the ensemble restored.
-                        if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
-                            delivered.mzxid <= node.stat.mzxid
-                        {
-                            return .newSession
-                        }
-                    } catch {
-                        change = nil
-                        let before = following.client
-                        guard try await following.goesOn(after: error, at: configuration.path) else { return nil }
-                        if following.client !== before { hasNewSession = true }
+                try await following.next { cause throws(ZooKeeperError) in
+                    if cause == .newSession { hasNewSession = true }
+                    _ = try await change.take()?.fired()
+                    let node = try await readAndWatch()
+                    let isNewSession = exchange(&hasNewSession, with: false)
+                    guard let node else { return nil }
+                    if let step = newRevision(node) { return step }
+                    // If the data is unchanged, the last delivered revision still applies, unless the node was
+                    // recreated or the ensemble restored.
+                    if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
+                        delivered.mzxid <= node.stat.mzxid
+                    {
+                        return .newSession
                     }
+                    return nil
                 }
             }
 

@@ -94,14 +94,11 @@ struct CounterNode: Hashable, Sendable {
 
     /// Reads the node, first creating it with the value 0 if it is missing.
     private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
-        while true {
-            do throws(ZooKeeperError) {
-                if let node = try await attempt.client.dataIfPresent(at: path) { return node }
-                _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
-            } catch {
-                // `nodeExists` means that another client has created the node, so just read it again.
-                if error.code != .nodeExists { try await attempt.recover(from: error) }
-            }
+        // `nodeExists` means that another client has created the node, so just read it again.
+        try await attempt.until(despite: [.nodeExists]) { () throws(ZooKeeperError) in
+            if let node = try await attempt.client.dataIfPresent(at: path) { return node }
+            _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
+            return nil
         }
     }
 

@@ -29,7 +29,7 @@ extension MasterElection {
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let contenders: Contenders
             private let firstCome: FirstComeLock?
-            private var following: SessionFollower
+            private let following: SessionFollower
             private var change: Watch?
             private var last: Contender??
             /// Children that only look like candidates.
@@ -38,23 +38,17 @@ extension MasterElection {
             init(contenders: Contenders, firstCome: FirstComeLock?) {
                 self.contenders = contenders
                 self.firstCome = firstCome
-                following = SessionFollower(contenders.sessions)
+                following = SessionFollower(reading: contenders.path, from: contenders.sessions)
             }
 
             /// The next leader; `nil` once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> Contender?? {
-                while true {
-                    do {
-                        if let change { _ = try await change.fired() }
-                        change = nil
-                        let leader = try await readAndWatch()
-                        if let last, last?.token == leader?.token, last?.identity == leader?.identity { continue }
-                        last = .some(leader)
-                        return .some(leader)
-                    } catch {
-                        change = nil
-                        guard try await following.goesOn(after: error, at: contenders.path) else { return nil }
-                    }
+                try await following.next { _ throws(ZooKeeperError) -> Contender?? in
+                    _ = try await change.take()?.fired()
+                    let leader = try await readAndWatch()
+                    if let last, last?.token == leader?.token, last?.identity == leader?.identity { return nil }
+                    last = .some(leader)
+                    return .some(leader)
                 }
             }
 
@@ -116,8 +110,8 @@ extension MasterElection {
             private mutating func readAndWatch(atLeader path: String) async throws(ZooKeeperError) -> Contender? {
                 do {
                     let (node, watch) = try await following.client.watchData(at: path)
-                    change = watch
                     let token = try await Announcement.token(ofNodeAt: path, node.stat, with: following.client)
+                    change = watch
                     return Contender(holder: node, at: path, token: token)
                 } catch let error where error.code == .noNode {
                     return nil

@@ -118,14 +118,10 @@ extension LeadershipTerm {
     private static func withdraw(
         _ offer: OpenOffer, _ hold: Hold, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Bool {
-        while true {
-            do throws(ZooKeeperError) {
-                if try await offer.delete(with: hold.client) { return false }
-                // The offer was accepted or never created. If it was accepted, the leader's node is gone too.
-                return try await hold.client.exists(hold.path) == nil
-            } catch {
-                try await attempt.recover(from: error)
-            }
+        try await attempt.repeating { () throws(ZooKeeperError) in
+            if try await offer.delete(with: hold.client) { return false }
+            // The offer was accepted or never created. If it was accepted, the leader's node is gone too.
+            return try await hold.client.exists(hold.path) == nil
         }
     }
 }

@@ -24,26 +24,22 @@ extension Group {
 
         /// An iterator over the changes of a group.
         public struct AsyncIterator: AsyncIteratorProtocol {
-            private let sessions: any SessionSource
-            private var attempt: Attempt
+            private let following: SessionFollower
             private var roster: Roster
-            private var hasEnded = false
+            private var attempt: Attempt { following.attempt }
 
             init(group: Group) {
-                sessions = group.sessions
-                attempt = Attempt(sessions.session, group.path)
+                following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
                 roster = Roster(of: group.path)
             }
 
             /// The next change; `nil` once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> GroupChange? {
-                guard !hasEnded else { return nil }
-                do throws(ZooKeeperError) {
-                    return try await change()
-                } catch {
-                    hasEnded = true
-                    if error.code == .cancelled { return nil }
-                    throw error
+                try await following.next { cause throws(ZooKeeperError) in
+                    if cause == .watchRemoved || cause == .newSession { roster.forget() }
+                    if let change = try await refresh() { return change }
+                    try await waitForEvents()
+                    return nil
                 }
             }
 
@@ -54,40 +50,10 @@ extension Group {
                 try await next()
             }
 
-            private mutating func change() async throws(ZooKeeperError) -> GroupChange {
-                while true {
-                    do throws(ZooKeeperError) {
-                        if let change = try await refresh() { return change }
-                        try await waitForEvents()
-                    } catch {
-                        // This client's watches were removed, so read again and set new ones.
-                        if error.code == .noWatcher {
-                            roster.forget()
-                            continue
-                        }
-                        do throws(ZooKeeperError) {
-                            try await attempt.recover(from: error)
-                        } catch let end {
-                            attempt = try attempt.successor(from: sessions, after: end)
-                            roster.forget()
-                        }
-                    }
-                }
-            }
-
             /// Lists the group if its children may have changed, and reads new or modified members. Returns `nil` if
             /// there is no change to report.
             private mutating func refresh() async throws(ZooKeeperError) -> GroupChange? {
-                while roster.needsListing {
-                    do throws(ZooKeeperError) {
-                        let names = try await attempt.watchChildren(of: attempt.path).names
-                        roster.listed(names)
-                    } catch let error where error.code == .noNode {
-                        // If the group's node has just been created, the loop lists it again. Otherwise the group is
-                        // empty.
-                        if try await attempt.watchExists(attempt.path) == nil { roster.listed([]) }
-                    }
-                }
+                if roster.needsListing { roster.listed(try await attempt.watchNames(below: attempt.path)) }
                 let unread = roster.unread
                 if !unread.isEmpty {
                     let paths = unread.map { NodePath.text(of: $0.text, below: attempt.path) }

@@ -71,7 +71,7 @@ public struct HeartbeatMonitor: Sendable {
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let group: Group
             private let interval: Duration?
-            private var attempt: Attempt
+            private let following: SessionFollower
             private var detector: FailureDetector
             private let start: Instant
             /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
@@ -80,25 +80,38 @@ public struct HeartbeatMonitor: Sendable {
             private var isFirst = true
             /// Whether to poll at once, instead of waiting for the interval or for a member to join or leave.
             private var isDue = true
-            private var hasEnded = false
 
             init(monitor: HeartbeatMonitor) {
                 group = monitor.group
                 interval = monitor.interval
-                attempt = Attempt(group.sessions.session, group.path)
+                following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
                 detector = FailureDetector(suspectAfter: monitor.suspectAfter, deadAfter: monitor.deadAfter)
                 start = group.sessions.runtime.now
             }
 
             /// The next report; `nil` once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> HeartbeatReport? {
-                guard !hasEnded else { return nil }
-                do throws(ZooKeeperError) {
-                    return try await report()
-                } catch {
-                    hasEnded = true
-                    if error.code == .cancelled { return nil }
-                    throw error
+                try await following.next { cause throws(ZooKeeperError) in
+                    let attempt = following.attempt
+                    if cause == .reconnected || cause == .newSession { connection = nil }
+                    if !isDue {
+                        isDue = true
+                        _ = try await attempt.wait(upTo: interval)
+                    }
+                    let runtime = attempt.client.runtime
+                    let asked = runtime.now.duration(since: start)
+                    let names = try await attempt.watchNames(below: group.path)
+                    let members = try await group.members(named: names, attempt.client)
+                    isDue = false
+                    let now = runtime.now.duration(since: start)
+                    let isAfterGap = connection?.isUnbroken != true
+                    if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
+                    // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
+                    let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
+                    let changed = detector.observe(members, at: now, afterGap: isAfterGap, stalled: stall)
+                    guard isFirst || !changed.isEmpty else { return nil }
+                    isFirst = false
+                    return HeartbeatReport(members: detector.allMembers(at: now), changed: changed)
                 }
             }
 
@@ -107,50 +120,6 @@ public struct HeartbeatMonitor: Sendable {
                 isolation actor: isolated (any Actor)?
             ) async throws(ZooKeeperError) -> HeartbeatReport? {
                 try await next()
-            }
-
-            private mutating func report() async throws(ZooKeeperError) -> HeartbeatReport {
-                while true {
-                    do throws(ZooKeeperError) {
-                        if !isDue {
-                            isDue = true
-                            _ = try await attempt.wait(upTo: interval)
-                        }
-                        let runtime = attempt.client.runtime
-                        let asked = runtime.now.duration(since: start)
-                        let members = try await poll()
-                        isDue = false
-                        let now = runtime.now.duration(since: start)
-                        let isAfterGap = connection?.isUnbroken != true
-                        if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
-                        // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
-                        let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
-                        let changed = detector.observe(members, at: now, afterGap: isAfterGap, stalled: stall)
-                        guard isFirst || !changed.isEmpty else { continue }
-                        isFirst = false
-                        return HeartbeatReport(members: detector.allMembers(at: now), changed: changed)
-                    } catch {
-                        // This client's watches were removed, so read again and set new ones.
-                        if error.code == .noWatcher { continue }
-                        connection = nil
-                        do throws(ZooKeeperError) {
-                            try await attempt.recover(from: error)
-                        } catch let end {
-                            (attempt, isDue) = (try attempt.successor(from: group.sessions, after: end), true)
-                        }
-                    }
-                }
-            }
-
-            private func poll() async throws(ZooKeeperError) -> [GroupMember] {
-                while true {
-                    do throws(ZooKeeperError) {
-                        let names = try await attempt.watchChildren(of: group.path).names
-                        return try await group.members(named: names, attempt.client)
-                    } catch let error where error.code == .noNode {
-                        if try await attempt.watchExists(group.path) == nil { return [] }
-                    }
-                }
             }
         }
     }

@@ -184,29 +184,26 @@ public struct WorkerSlots: Sendable {
         // The number whose node this attempt may have created. It is reset once the create has certainly failed.
         var asked: Int?
         do throws(ZooKeeperError) {
-            while true {
-                do throws(ZooKeeperError) {
-                    let czxid: Zxid?
-                    if let number = asked {
-                        let found = try await attempt.client.exists(node(number, id))
-                        czxid = found?.ephemeralOwner == attempt.client.sessionID ? found?.czxid : nil
-                    } else if let free = try await lowestFree(watches: waits, attempt) {
-                        asked = free.number
-                        czxid = try await make(node(free.number, id), parentVersion: free.version, attempt)
-                    } else {
-                        guard waits else { return nil }
-                        _ = try await attempt.wait()
-                        continue
-                    }
-                    guard let number = asked, let czxid else {
-                        asked = nil
-                        continue
-                    }
-                    if try await attempt.isWindowOpen() { return (number, czxid) }
-                } catch {
-                    // If only this client's watches were removed, loop again to read and set new ones.
-                    if error.code != .noWatcher { try await attempt.recover(from: error) }
+            return try await attempt.until(despite: [.noWatcher]) {
+                () throws(ZooKeeperError) -> (number: Int, czxid: Zxid)?? in
+                let czxid: Zxid?
+                if let number = asked {
+                    let found = try await attempt.client.exists(node(number, id))
+                    czxid = found?.ephemeralOwner == attempt.client.sessionID ? found?.czxid : nil
+                } else if let free = try await lowestFree(watches: waits, attempt) {
+                    asked = free.number
+                    czxid = try await make(node(free.number, id), parentVersion: free.version, attempt)
+                } else {
+                    guard waits else { return .some(nil) }
+                    _ = try await attempt.wait()
+                    return nil
                 }
+                guard let number = asked, let czxid else {
+                    asked = nil
+                    return nil
+                }
+                guard try await attempt.isWindowOpen() else { return nil }
+                return (number, czxid)
             }
         } catch {
             if let asked, !error.isSessionOver { attempt.remove(node(asked, id)) }

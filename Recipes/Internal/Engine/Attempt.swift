@@ -5,19 +5,14 @@ import ConclaveCore
 /// connections, waiting for watches, missing parents and cleanup.
 ///
 /// ```swift
-/// while true {
-///     do throws(ZooKeeperError) {
-///         guard try await attempt.watchExists(path) != nil else { return }
-///         _ = try await attempt.wait()
-///     } catch {
-///         try await attempt.recover(from: error)
-///     }
+/// try await attempt.repeating { () throws(ZooKeeperError) in
+///     while try await attempt.watchExists(path) != nil { _ = try await attempt.wait() }
 /// }
 /// ```
 ///
 /// Recipes must follow two rules:
 /// - A write whose reply was lost may have succeeded. So nodes have an ``AttemptID`` in their names, and after
-///   ``recover(from:)`` a recipe looks for its node before it creates the node again.
+///   ``recover(from:syncs:)`` a recipe looks for its node before it creates the node again.
 /// - After a cancellation or a timeout, every request and every wait throws `cancelled`. So on every exit, a recipe
 ///   hands its leftover nodes to `client.cleaner`. The cleaner's background tasks are not cancelled with the caller,
 ///   and they retry after each lost connection until the session ends.
@@ -140,7 +135,9 @@ final class Attempt {
     /// still arrive from the old server (`sessionMoved`).
     ///
     /// Other errors, including cancellation, are rethrown. A non-blocking attempt rethrows all errors.
-    func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
+    ///
+    /// - Parameter syncs: `false` for a recipe that only reads, and can do so from any server.
+    func recover(from error: ZooKeeperError, syncs: Bool = true) async throws(ZooKeeperError) {
         if error.mayHaveWritten { mayHaveWritten = true }
         var error = error
         while true {
@@ -148,8 +145,8 @@ final class Attempt {
                 throw error.afterWrite(if: mayHaveWritten)
             }
             do throws(ZooKeeperError) {
-                try await client.awaitConnection(for: path)
-                return try await client.sync(path)
+                try await client.awaitConnection(for: path, readsSuffice: !syncs)
+                return syncs ? try await client.sync(path) : ()
             } catch let next {
                 error = next
             }
@@ -159,11 +156,19 @@ final class Attempt {
     /// Runs idempotent work, and retries it after each lost connection.
     @discardableResult
     func repeating<R>(_ work: () async throws(ZooKeeperError) -> R) async throws(ZooKeeperError) -> R {
+        try await until { () async throws(ZooKeeperError) -> R? in .some(try await work()) }
+    }
+
+    /// Repeats a step until it returns a value. The step is also repeated after a lost connection, and after an error
+    /// with one of the `harmless` codes.
+    func until<R>(
+        despite harmless: [ZooKeeperError.Code] = [], _ step: () async throws(ZooKeeperError) -> R?
+    ) async throws(ZooKeeperError) -> R {
         while true {
             do throws(ZooKeeperError) {
-                return try await work()
+                if let result = try await step() { return result }
             } catch {
-                try await recover(from: error)
+                if !harmless.contains(error.code) { try await recover(from: error) }
             }
         }
     }
@@ -176,11 +181,6 @@ final class Attempt {
         if client.isHolding { return true }
         try await recover(from: ZooKeeperError(.connectionLoss, path: path))
         return false
-    }
-
-    /// Returns a new attempt on the session that replaces the lost one. Rethrows `error` if there is no such session.
-    func successor(from sessions: any SessionSource, after error: ZooKeeperError) throws(ZooKeeperError) -> Attempt {
-        Attempt(try sessions.successor(of: client, after: error), path, acl, isTry: isTry)
     }
 
     // MARK: - Watches
@@ -219,6 +219,17 @@ final class Attempt {
         let (children, watch) = try await client.watchChildren(of: path)
         arm(watch, .children)
         return children
+    }
+
+    /// Lists and watches a node's children. If the node is missing, returns none and watches for its creation.
+    func watchNames(below path: String) async throws(ZooKeeperError) -> [String] {
+        while true {
+            do throws(ZooKeeperError) {
+                return try await watchChildren(of: path).names
+            } catch let error where error.code == .noNode {
+                if try await watchExists(path) == nil { return [] }
+            }
+        }
     }
 
     /// Adds a watch to those that end ``wait(upTo:)``.
@@ -263,18 +274,15 @@ final class Attempt {
     func make(
         _ path: String, _ data: [UInt8], _ mode: CreateMode = .persistent
     ) async throws(ZooKeeperError) -> Bool {
-        while true {
+        try await until { () throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
-                do throws(ZooKeeperError) {
-                    try await client.create(path, data, mode: mode, acl: acl)
-                    return true
-                } catch let error where error.code == .noNode {
-                    guard let parent = NodePath(path).parent else { throw error }
-                    try await makeParents(parent.text)
-                }
+                try await client.create(path, data, mode: mode, acl: acl)
+                return true
             } catch {
                 if error.code == .nodeExists { return false }
-                try await recover(from: error)
+                guard error.code == .noNode, let parent = NodePath(path).parent else { throw error }
+                try await makeParents(parent.text)
+                return nil
             }
         }
     }

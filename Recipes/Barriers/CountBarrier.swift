@@ -58,7 +58,7 @@ public struct CountBarrier: Sendable {
     public func pass(timeout: Duration? = nil) async throws(ZooKeeperError) -> Int32 {
         let id = AttemptID(drawnBy: sessions).text
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline) {
+        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, addsNode: true) {
             attempt throws(ZooKeeperError) in
             try await pass(as: id, attempt)
         }
@@ -123,7 +123,10 @@ public struct CountBarrier: Sendable {
                         try await attempt.client.setData(at: path, to: value.bytes, version: round)
                     }
                     if value.brokenRounds.contains(round) { throw ZooKeeperError(.barrierBroken, path: path) }
-                    attempt.remove(members.own)
+                    // The node belongs to a finished round, so the next call need not wait for its removal.
+                    attempt.client.cleaner.start { [own = members.own] client throws(ZooKeeperError) in
+                        try await client.deleteIfPresent(own)
+                    }
                     return round
                 } catch {
                     switch error.code {

@@ -87,16 +87,13 @@ public struct DoubleBarrier: Sendable {
     public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrierMember {
         let nodes = DoubleBarrierNodes(path: path, member: AttemptID(drawnBy: sessions).text)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts) {
+        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts, addsNode: true) {
             attempt throws(ZooKeeperError) in
-            // Wait for this client's earlier withdrawals before creating a node. A call that gives up here has nothing
-            // to withdraw, so it adds no work for the next call.
-            try await DoubleBarrierWithdrawal.wait(at: path, of: attempt.client)
             do throws(ZooKeeperError) {
                 try await enter(nodes, attempt)
             } catch {
                 if error.isSessionOver { throw error }
-                let removal = DoubleBarrierWithdrawal.start(nodes, attempt.client, after: error)
+                let removal = nodes.withdraw(with: attempt.client, after: error)
                 // Wait for the removal. A node deleted after this call has reported the break might break the next
                 // attempt too.
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }

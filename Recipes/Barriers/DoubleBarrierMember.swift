@@ -39,7 +39,7 @@ public final class DoubleBarrierMember: Sendable {
                     attempt throws(ZooKeeperError) in try await self.depart(attempt)
                 }
             } catch {
-                if !error.isSessionOver { DoubleBarrierWithdrawal.start(nodes, current, after: error) }
+                if !error.isSessionOver { nodes.withdraw(with: current, after: error) }
                 // Continue on a new session only if the old one was certainly alive when the work ended. Otherwise the
                 // other members may not have waited for this one.
                 guard wasHolding || known.withLock({ $0 != nil }) else { throw error }
@@ -50,14 +50,14 @@ public final class DoubleBarrierMember: Sendable {
 
     /// Leaves without waiting for the other members.
     public func withdraw() {
-        if hasLeft.fire(()) { DoubleBarrierWithdrawal.start(nodes, client) }
+        if hasLeft.fire(()) { nodes.withdraw(with: client) }
     }
 
     /// Leaves without waiting for the other members, but waits until this member's node is deleted. Does not wait for a
     /// connection, and waits only briefly for the reply.
     func withdrawAndWait() async {
         guard hasLeft.fire(()) else { return }
-        let (removal, done) = (DoubleBarrierWithdrawal.start(nodes, client), OneShot<Void>())
+        let (removal, done) = (nodes.withdraw(with: client), OneShot<Void>())
         let runtime = client.runtime
         let timer = Task.detached(executorPreference: runtime.executor) {
             // The sleep throws only when the task below cancels it, because the removal has finished.

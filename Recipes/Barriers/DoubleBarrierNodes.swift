@@ -89,4 +89,19 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
         }
         try await client.transaction(deletions)
     }
+
+    /// Starts deleting the member's node, and then `ready` if no member of its round remains. Other libraries would
+    /// trust a stale `ready`.
+    ///
+    /// - Parameter error: why the member leaves. After a definite failure other than a timeout, `ready` is left for the
+    ///   next member to check.
+    @discardableResult
+    func withdraw(with client: ZooKeeperClient, after error: ZooKeeperError? = nil) -> Task<Void, Never> {
+        let isRefused = error.map { !$0.isOutcomeUnknown && $0.code != .deadlineExceeded } ?? false
+        return client.cleanUp(at: path, to: "withdraw from the barrier") { client throws(ZooKeeperError) in
+            try await client.deleteIfPresent(own)
+            guard !isRefused, let found = try await client.exists(ready) else { return }
+            _ = try await confirm(found, client)
+        }
+    }
 }

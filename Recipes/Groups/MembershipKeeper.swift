@@ -118,6 +118,7 @@ final class MembershipKeeper: Sendable {
         _ attempt: Attempt, waitingFor others: Waiting, _ leftovers: Leftovers
     ) async throws(ZooKeeperError) -> Zxid {
         let client = attempt.client
+        try await client.awaitCleanup(at: path)
         let seen = client.lastZxidSeen
         // `mayExist` is true while this attempt may have created the node without having learned its zxid.
         var (mayExist, rounds) = (false, 0)
@@ -228,7 +229,7 @@ final class MembershipKeeper: Sendable {
     }
 
     private func cleanUp(on client: ZooKeeperClient, incarnation: Zxid?) {
-        let cleanup = client.cleaner.deleteIfOwned(path, incarnation: incarnation)
+        let cleanup = client.removeIfOwned(path, incarnation: incarnation)
         state.withLock { $0.cleanup = cleanup }
     }
 
@@ -302,7 +303,7 @@ final class MembershipKeeper: Sendable {
     func leave() async {
         guard finish(.released) else { return }
         let client = client
-        let removal = client.cleaner.deleteIfOwned(path, incarnation: incarnation)
+        let removal = client.removeIfOwned(path, incarnation: incarnation)
         let all = Task.detached(executorPreference: client.runtime.executor) { [self] in
             await removal.value
             // A rejoin in progress may have created a newer node, whose removal it starts before it ends.
@@ -314,7 +315,7 @@ final class MembershipKeeper: Sendable {
 
     func abandon() {
         guard finish(.released) else { return }
-        client.cleaner.deleteIfOwned(path, incarnation: incarnation)
+        client.removeIfOwned(path, incarnation: incarnation)
     }
 
     func lostError(underlying: (any Error)? = nil) -> ZooKeeperError {

@@ -44,6 +44,7 @@ final class MultiLockContender {
     ///   taken.
     func run() async throws(ZooKeeperError) -> (nodes: [HeldNode], czxid: Zxid)? {
         do throws(ZooKeeperError) {
+            for member in members { try await client.awaitCleanup(at: member.path) }
             // A non-blocking attempt reads first, so that it writes nothing while a lock is taken.
             if attempt.isTry, isTaken(try await list()) { return nil }
             while true {

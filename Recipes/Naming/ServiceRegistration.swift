@@ -48,7 +48,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         guard ending.fire(.released) else { return }
         let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
         maintenance?.cancel()
-        client.cleaner.deleteIfOwned(path)
+        client.removeIfOwned(path)
     }
 
     /// The instance as it was registered or last changed.
@@ -90,7 +90,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         guard ending.fire(.released) else { return }
         let (maintenance, client) = state.withLock { ($0.maintenance, $0.client) }
         maintenance?.cancel()
-        await client.wait(for: client.cleaner.deleteIfOwned(path))
+        await client.wait(for: client.removeIfOwned(path))
     }
 
     // MARK: - Maintaining the node
@@ -127,7 +127,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             let last = state.withLock { $0.client }
             let cause = error ?? ZooKeeperError(.nodeExists, message: "another session has registered this id")
             last.report(cause, of: "service", at: path, "the registration has ended")
-            if let error, !error.isSessionOver { last.cleaner.deleteIfOwned(path) }
+            if let error, !error.isSessionOver { last.removeIfOwned(path) }
         }
         state.withLock { $0.maintenance = maintenance }
     }

@@ -157,7 +157,7 @@ public struct WorkerSlots: Sendable {
             throw ZooKeeperError(.badArguments, path: path, message: "the count of slots must be at least 1")
         }
         return try await Attempt.run(
-            sessions, at: slotsPath, acl: acl, by: deadline, patience: patience, afterLoss: .restarts
+            sessions, at: slotsPath, acl: acl, by: deadline, patience: patience, afterLoss: .restarts, addsNode: true
         ) { attempt throws(ZooKeeperError) -> WorkerSlot? in
             let id = AttemptID(drawnBy: attempt.client)
             guard let (number, czxid) = try await take(id, waits: waits, attempt) else { return nil }

@@ -35,7 +35,7 @@ struct ProgressRecords: Sendable {
     /// - Parameter owner: the session that created the worker's node.
     func leave(_ last: ProgressReport, at path: String, replacing owner: SessionID?) async {
         let (client, done) = (group.sessions.session, OneShot<Void>())
-        let first = client.cleaner.repair("record a worker's last report", at: path) { client throws(ZooKeeperError) in
+        let first = client.cleanUp(at: path, to: "record a worker's last report") { client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 // Serialise this write with any pending removal of the worker's node, which deletes by name and could
                 // hit the record.
@@ -47,7 +47,7 @@ struct ProgressRecords: Sendable {
                 if error.code.isWorthReconnecting || error.isSessionOver { throw error }
                 client.report(error, of: Self.recipe, at: path, "the worker's last report is not recorded")
                 // The record cannot be written, so at least delete the node that shows the worker as running.
-                client.cleaner.deleteIfOwned(path)
+                client.removeIfOwned(path)
             }
             done.fire(())
             try await prune(client)

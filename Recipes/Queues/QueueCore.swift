@@ -961,10 +961,12 @@ final class QueueCore<Item: QueueItem>: Sendable {
             }
         // Consumers that time out are no reason for a warning, because they do so whenever the queue is empty.
         let recipe: String? = if case .room = need { "queue" } else { nil }
+        // Consumers add nodes only to the state of the queue, so their cleanups do not hold puts back.
+        let place = recipe == nil ? settings.path + QueueMarks.stateSuffix : settings.path
         let admission: Admission? =
             if waitPolicy.waits, let need {
                 try await Admission(
-                    .init(need, at: settings.path, warningAs: recipe), for: settings.path, of: client, by: deadline)
+                    .init(need, at: place, warningAs: recipe), for: settings.path, of: client, by: deadline)
             } else {
                 nil
             }

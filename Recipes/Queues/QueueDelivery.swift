@@ -82,7 +82,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
             // This task is never cancelled. If the client is deallocated meanwhile, the end of its session removes the
             // claim.
             try? await runtime.sleep(for: pause)
-            client?.cleaner.deleteIfOwned(path, incarnation: claimed)
+            client?.removeIfOwned(path, incarnation: claimed)
         }
     }
 
@@ -165,7 +165,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     settled.fire(())
                     // The transaction is not sent again, so delete the claim anyway, or it would block any item of this
                     // name.
-                    if !error.isSessionOver { client.cleaner.deleteIfOwned(path, incarnation: claimed) }
+                    if !error.isSessionOver { client.removeIfOwned(path, incarnation: claimed) }
                     throw error
                 }
             }

@@ -3,9 +3,6 @@ import ConclaveCore
 import Synchronization
 
 /// One call's permission to send requests; see ``AdmissionControl``.
-///
-/// A call that has been abandoned holds back the session's other calls at its path until this object is deallocated.
-/// The task that cleans up after the call therefore keeps the object.
 final class Admission: Sendable {
     /// What a call asks for.
     struct Request {
@@ -21,7 +18,8 @@ final class Admission: Sendable {
     private enum Phase {
         case active
         case over
-        case abandoned
+        /// The cleanup counts as pending from the cancellation, although the call starts it only when it notices.
+        case abandoned(PendingCleanup)
     }
 
     private static let warning =
@@ -69,12 +67,6 @@ final class Admission: Sendable {
         self.hasWaited = hasWaited
     }
 
-    deinit {
-        if phase.withLock({ $0 }) == .abandoned {
-            gates.change(key, on: runtime) { control, now in control.cleanedUp(now: now) }
-        }
-    }
-
     /// Runs the call's work, and tells the control how it has ended.
     ///
     /// The call counts as abandoned from the moment its task is cancelled, not only when the task notices it. On
@@ -87,7 +79,9 @@ final class Admission: Sendable {
                 return .failure(error)
             }
         } onCancel: {
-            end(as: .abandoned) { control, now in control.abandoned(call, now: now) }
+            end(as: .abandoned(PendingCleanup(at: key.path, in: gates.cleanups))) { control, now in
+                control.abandoned(call, now: now)
+            }
         }
         end(as: .over) { control, now in
             if case .success = result { control.succeeded(now: now) } else { control.ended() }
@@ -98,8 +92,9 @@ final class Admission: Sendable {
     /// Passes the first end of the call to the control, and ignores a second one.
     private func end(as last: Phase, _ event: (inout AdmissionGates.Control, Instant) -> Void) {
         let wasActive = phase.withLock { phase in
-            defer { if phase == .active { phase = last } }
-            return phase == .active
+            guard case .active = phase else { return false }
+            phase = last
+            return true
         }
         if wasActive { gates.change(key, on: runtime, event) }
     }

@@ -7,7 +7,7 @@ import ConclaveCore
 /// cost the servers as much as those that succeed. Two rules prevent that. A call that they hold back waits in the
 /// client, where it costs no request.
 ///
-/// 1. No call is admitted while an abandoned call of the session is still being cleaned up.
+/// 1. As in every recipe, no call begins while a cleanup is pending at the path; see ``PendingCleanup``.
 /// 2. While calls give up in quick succession, only a limited number are active at once. The limit is halved when an
 ///    active call gives up, and grows with the backlog when one succeeds. It does not apply to a call that has more than
 ///    twice as much time as the last abandoned call had, because that call's failure says nothing about its chances.
@@ -47,7 +47,8 @@ struct AdmissionControl<Waiter> {
     /// Every call before `number` ends before `deadline`, so a search for that deadline or a later one skips them.
     private var passedOver = (number: 0, deadline: Instant.start)
     private var activeCount = 0
-    private var abandonedCount = 0
+    /// Whether the driver has found a pending cleanup at the path, whose end it will report.
+    var awaitsCleanup = false
     /// How many calls may be active during an overload.
     private(set) var limit = 1.0
     /// When a call last succeeded or was cleaned up.
@@ -60,7 +61,7 @@ struct AdmissionControl<Waiter> {
     private var cancellationAge: Duration?
 
     /// Whether no call is waiting, active or being cleaned up.
-    var isIdle: Bool { waitingCount + activeCount + abandonedCount == 0 }
+    var isIdle: Bool { waitingCount + activeCount == 0 && !awaitsCleanup }
 
     /// When the current overload ends unless more calls give up, or `nil` if there is no overload.
     func overloadEnd(now: Instant) -> Instant? { overloadEnd.flatMap { now < $0 ? $0 : nil } }
@@ -96,7 +97,7 @@ struct AdmissionControl<Waiter> {
     /// Admits the next held-back call if there is room, and returns its waiter. The driver calls this after every event
     /// and at the end of an overload, until the result is `nil`.
     mutating func admitNext(now: Instant) -> Waiter? {
-        guard waitingCount > 0, abandonedCount == 0,
+        guard waitingCount > 0, !awaitsCleanup,
             let index = overloadEnd(now: now) == nil ? entries.startIndex : nextPromising(now: now)
         else { return nil }
         activeCount += 1
@@ -120,21 +121,20 @@ struct AdmissionControl<Waiter> {
     /// Ends an active call that has failed or has nothing to clean up, which says nothing about the load.
     mutating func ended() { activeCount -= 1 }
 
-    /// Ends an active call that has given up. No call is admitted until ``cleanedUp(now:)`` follows.
+    /// Ends an active call that has given up.
     mutating func abandoned(_ call: Call, now: Instant) {
         activeCount -= 1
-        abandonedCount += 1
         limit = max(1, limit / 2)
         patience = min(now, call.deadline ?? now).duration(since: call.start)
         gaveUp(call, now: now)
     }
 
-    mutating func cleanedUp(now: Instant) { (abandonedCount, lastProgress) = (abandonedCount - 1, now) }
+    mutating func cleanedUp(now: Instant) { (awaitsCleanup, lastProgress) = (false, now) }
 
     // MARK: - Private parts
 
     private func hasRoom(now: Instant) -> Bool {
-        abandonedCount == 0 && (activeCount < Int(limit) || overloadEnd(now: now) == nil)
+        !awaitsCleanup && (activeCount < Int(limit) || overloadEnd(now: now) == nil)
     }
 
     /// Returns the index of the call to admit during an overload, or `nil` if all must go on waiting.

@@ -34,6 +34,7 @@ final class AdmissionGates: SessionLocal {
         var hasAlarm = false
     }
 
+    let cleanups = PendingCleanup.Table()
     private let gates = Mutex<[Key: Gate]>([:])
     /// The paths that the session has warned of in the current interval.
     private let warnings = Mutex((paths: Set<NodeName>(), until: Instant.start))
@@ -85,9 +86,13 @@ final class AdmissionGates: SessionLocal {
         -> R
     {
         let now = runtime.now
+        var cleanup: OneShot<Void>?
         let (result, admitted, recheck) = gates.withLock { gates -> (R, [OneShot<Bool>], Instant?) in
             var gate = gates.removeValue(forKey: key) ?? Gate()
             defer { if !gate.control.isIdle { gates[key] = gate } }
+            if !gate.control.awaitsCleanup, let end = cleanups.end(at: key.path) {
+                (gate.control.awaitsCleanup, cleanup) = (true, end)
+            }
             let result = event(&gate, now)
             var admitted: [OneShot<Bool>] = []
             while let turn = gate.control.admitNext(now: now) { admitted.append(turn) }
@@ -98,6 +103,7 @@ final class AdmissionGates: SessionLocal {
             return (result, admitted, end)
         }
         for turn in admitted { turn.fire(true) }
+        cleanup?.observe { self.change(key, on: runtime) { control, now in control.cleanedUp(now: now) } }
         if let recheck {
             _ = runtime.alarm(at: recheck) { self.update(key, on: runtime) { gate, _ in gate.hasAlarm = false } }
         }

@@ -9,6 +9,7 @@ extension Attempt {
     /// If two sessions register at one path, the later one wins, and the earlier one finds out through a watch. A
     /// persistent node belongs to another recipe, so it is kept and `nodeExists` is thrown.
     func register(_ data: [UInt8]) async throws(ZooKeeperError) {
+        try await client.awaitCleanup(at: path)
         var (rounds, mayExist) = (0, false)
         do throws(ZooKeeperError) {
             while rounds <= RecipeLimits.attempts.value {
@@ -30,7 +31,7 @@ extension Attempt {
             }
             throw ZooKeeperError(.nodeExists, path: path, message: "other clients re-created the node repeatedly")
         } catch {
-            if !error.isSessionOver { client.cleaner.deleteIfOwned(path) }
+            if !error.isSessionOver { client.removeIfOwned(path) }
             throw error
         }
     }

@@ -28,8 +28,8 @@ final class Attempt {
     let isImmediate: Bool
     /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
-    /// The permission under which the attempt contends for a lock, if it needs one.
-    private var admission: Admission?
+    /// The parent of the attempt's nodes, if it contends for a lock.
+    private var lockPath: String?
     private var hasToldWaiting = false
     /// Whether the reply to one of the attempt's writes was lost. Every error that ends the attempt then says so.
     private var mayHaveWritten = false
@@ -66,11 +66,12 @@ final class Attempt {
     ///
     /// - Parameters:
     ///   - patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no connection.
+    ///   - addsNode: whether the attempt must first wait for any ``PendingCleanup`` at its path.
     ///   - lock: what the attempt contends for, if ``AdmissionControl`` applies. Its path is the parent of the nodes.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
         patience: BlockingMode = .wait, afterLoss: SessionLossPolicy = .ends, recipeTrace: RecipeTrace? = nil,
-        contendingFor lock: Admission.Request? = nil,
+        addsNode: Bool = false, contendingFor lock: Admission.Request? = nil,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
@@ -80,7 +81,8 @@ final class Attempt {
         var mayHaveWritten = false
         while true {
             do throws(ZooKeeperError) {
-                return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, lock, body)
+                return try await run(
+                    client, at: path, acl: acl, by: deadline, patience, recipeTrace, addsNode, lock, body)
             } catch {
                 let error = error.afterWrite(if: mayHaveWritten)
                 mayHaveWritten = error.mayHaveWritten
@@ -96,7 +98,7 @@ final class Attempt {
 
     private static func run<R: Sendable>(
         _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: BlockingMode,
-        _ recipeTrace: RecipeTrace?, _ lock: Admission.Request?,
+        _ recipeTrace: RecipeTrace?, _ addsNode: Bool, _ lock: Admission.Request?,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
@@ -116,8 +118,12 @@ final class Attempt {
             let attempt = Attempt(
                 client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
             do throws(ZooKeeperError) {
-                guard let admission else { return try await body(attempt) }
-                (attempt.admission, attempt.hasToldWaiting) = (admission, admission.hasWaited)
+                attempt.lockPath = lock?.key.path.text
+                guard let admission else {
+                    if addsNode { try await client.awaitCleanup(at: attempt.lockPath ?? path) }
+                    return try await body(attempt)
+                }
+                attempt.hasToldWaiting = admission.hasWaited
                 return try await admission.run { () async throws(ZooKeeperError) in try await body(attempt) }
             } catch {
                 let error = error.afterWrite(if: attempt.mayHaveWritten)
@@ -306,23 +312,19 @@ final class Attempt {
         }
     }
 
-    /// Removes the attempt's ephemeral nodes in the background. If the attempt has been cancelled, the session's next
-    /// attempts at the same lock wait until `work` is done.
-    func cleanUp(_ work: @escaping Cleaner.Work) {
-        client.cleaner.start { [admission] client throws(ZooKeeperError) in
-            defer { withExtendedLifetime(admission) {} }
-            try await work(client)
-        }
-    }
+    /// Removes the attempt's ephemeral nodes in the background; see ``PendingCleanup``.
+    func cleanUp(_ work: @escaping Cleaner.Work) { client.cleanUp(at: lockPath ?? path, work) }
 
-    /// Deletes an ephemeral node in the background, even if the attempt is cancelled.
-    func remove(_ path: String) {
-        client.cleaner.start { client throws(ZooKeeperError) in try await client.deleteIfPresent(path) }
+    /// Deletes an abandoned ephemeral node in the background, even if the attempt is cancelled.
+    func remove(_ node: String) {
+        client.cleanUp(at: NodePath(node).parent?.text ?? path) { client throws(ZooKeeperError) in
+            try await client.deleteIfPresent(node)
+        }
     }
 
     /// Deletes in the background every child of `parent` that has `id` in its name.
     func removeNodes(of id: AttemptID, below parent: String) {
-        client.cleaner.start { client throws(ZooKeeperError) in try await client.sweep(below: parent, after: id) }
+        client.cleanUp(at: parent) { client throws(ZooKeeperError) in try await client.sweep(below: parent, after: id) }
     }
 }
 

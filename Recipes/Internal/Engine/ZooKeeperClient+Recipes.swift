@@ -132,11 +132,13 @@ extension ZooKeeperError {
     }
 }
 
-extension Cleaner {
+extension ZooKeeperClient {
     /// Deletes a node in the background if the client's session owns it. If `incarnation` is given, the node's `czxid`
     /// must match.
     @discardableResult
-    func deleteIfOwned(_ path: String, incarnation: Zxid? = nil) -> Task<Void, Never> {
-        start { client throws(ZooKeeperError) in try await client.deleteIfOwned(path, incarnation: incarnation) }
+    func removeIfOwned(_ path: String, incarnation: Zxid? = nil) -> Task<Void, Never> {
+        cleanUp(at: path) { client throws(ZooKeeperError) in
+            try await client.deleteIfOwned(path, incarnation: incarnation)
+        }
     }
 }

@@ -18,14 +18,14 @@ extension Hold {
         guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
             return try await Attempt.run(
                 sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                contendingFor: lock, body)
+                addsNode: true, contendingFor: lock, body)
         }
         do throws(ZooKeeperError) {
             let hold = try await client.within(RecipeStep(.wait, of: recipe, at: path)) {
                 () async throws(ZooKeeperError) -> Hold? in
                 try await Attempt.run(
                     sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                    recipeTrace: recipeTrace, contendingFor: lock, body)
+                    recipeTrace: recipeTrace, addsNode: true, contendingFor: lock, body)
             }
             if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }
             return hold

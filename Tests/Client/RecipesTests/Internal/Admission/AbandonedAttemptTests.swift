@@ -92,6 +92,7 @@ struct AbandonedAttemptTests {
             let (count, later) = (RecipeLimits.giveUps.value, now.advanced(by: .seconds(3_600)))
             for _ in 0..<count { _ = control.admit(now: now) }
             for _ in 0..<count { control.abandoned(.init(start: now, deadline: later), now: later) }
+            control.awaitsCleanup = true
         }
         try await body()
     }
@@ -123,7 +124,7 @@ struct AbandonedAttemptTests {
                 try await DistributedQueue<String>(client, at: path).put("b")
                 try await DistributedQueue<String>(client, at: path, limit: 5).put("c")
             }
-            try await whileOverloaded(.itemToClaim, at: path, of: client) {
+            try await whileOverloaded(.itemToClaim, at: path + "-state", of: client) {
                 let items = try await DistributedQueue<String>(client, at: path).take(upTo: 3)
                 #expect(items == ["b", "c"])
             }

@@ -45,6 +45,7 @@ struct AdmissionControlTests {
         var control = Control()
         #expect(offer(["first"], to: &control, at: 0) == ["first"])
         control.abandoned(call(at: 0), now: at(200))
+        control.awaitsCleanup = true
         #expect(offer(["a", "b", "c"], to: &control, at: 200) == [])
         #expect(admitted(by: &control, at: 390) == [])
         control.cleanedUp(now: at(390))

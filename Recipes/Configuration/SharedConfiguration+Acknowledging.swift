@@ -132,7 +132,7 @@ extension SharedConfiguration {
     private func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
         let node = NodePath.text(of: answer.subscriber, below: appliedPath)
         try await Attempt.run(sessions, at: node, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
-            try await attempt.register(answer.bytes)
+            _ = try await attempt.claim(answer.bytes) { .laterWins($0) }
         }
     }
 

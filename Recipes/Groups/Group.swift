@@ -96,9 +96,9 @@ public struct Group: Sendable {
                 }
             }
         }
-        membership.keeper.confirm()
+        membership.confirm()
         await membership.leave()
-        guard membership.loss == nil else { throw membership.keeper.lostError(underlying: result.cause) }
+        guard membership.loss == nil else { throw membership.lostError(underlying: result.cause) }
         return try result.get()
     }
 
@@ -109,46 +109,27 @@ public struct Group: Sendable {
     public func join(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> Membership {
-        try await join(as: name, payload: payload, timeout: timeout, leftovers: .respect)
+        try await join(as: name, payload: payload, timeout: timeout, isLeftover: nil)
     }
 
+    /// - Parameter isLeftover: whether a persistent node with this data may be replaced. Without the closure, such a
+    ///   node keeps the name taken until another client removes it.
     func join(
-        as name: String, payload: [UInt8], timeout: Duration?, leftovers: MembershipKeeper.Leftovers
+        as name: String, payload: [UInt8], timeout: Duration?, isLeftover: (@Sendable ([UInt8]) -> Bool)?
     ) async throws(ZooKeeperError) -> Membership {
         let (node, data) = try nodeName(of: name, payload: payload)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        let isTry = timeout.map { $0 <= .zero } ?? false
-        var client = sessions.session
-        while true {
-            let keeper = MembershipKeeper(sessions, client, parent: path, name: node, acl: acl, payload: data)
-            do throws(ZooKeeperError) {
-                return try await join(keeper, on: client, by: deadline, isTry ? .once : .wait, leftovers)
-            } catch {
-                guard !isTry else { throw error }
-                client = try sessions.successor(of: client, after: error)
+        let keeper = KeptNode(.member, sessions, at: NodePath.text(of: node, below: path), acl: acl, payload: data)
+        try await keeper.begin(by: deadline) { found throws(ZooKeeperError) in
+            guard !found.isOfSession, let isLeftover else {
+                return deadline.isImmediate ? .refuse("another session is a member under that name") : .wait
             }
+            // A wait for a node that is gone already ends at once.
+            guard let node = try await keeper.client.dataIfPresent(at: keeper.path), node.stat.czxid == found.czxid
+            else { return .wait }
+            return isLeftover(node.bytes) ? .replace : .refuse("another recipe has a persistent node of that name")
         }
-    }
-
-    private func join(
-        _ keeper: MembershipKeeper, on client: ZooKeeperClient, by deadline: Deadline, _ patience: BlockingMode,
-        _ leftovers: MembershipKeeper.Leftovers
-    ) async throws(ZooKeeperError) -> Membership {
-        guard MembershipRegistry.shared.insert(keeper.path, of: client) else {
-            throw ZooKeeperError(
-                .nodeExists, path: keeper.path, message: "this client is a member under that name already")
-        }
-        do throws(ZooKeeperError) {
-            let made = try await Attempt.run(client, at: keeper.path, acl: acl, by: deadline, patience: patience) {
-                attempt throws(ZooKeeperError) in
-                try await keeper.join(attempt, waitingFor: attempt.isTry ? .noSession : .anySession, leftovers)
-            }
-            keeper.begin(made)
-            return Membership(keeper)
-        } catch {
-            MembershipRegistry.shared.remove(keeper.path, of: client)
-            throw error
-        }
+        return Membership(keeper)
     }
 
     private func nodeName(of name: String, payload: [UInt8]) throws(ZooKeeperError) -> (name: String, data: [UInt8]) {

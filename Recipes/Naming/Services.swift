@@ -63,10 +63,10 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         try NodeName(instance.service).check(as: "a service", at: path)
         try NodeName(instance.id).check(as: "an instance", at: path)
         let parent = NodePath.text(of: instance.service, below: path)
-        let registration = try ServiceRegistration(
-            instance, sessions, path: NodePath.text(of: instance.id, below: parent), acl: acl)
-        try await registration.begin(.init(after: timeout, on: sessions.runtime))
-        return registration
+        let node = NodePath.text(of: instance.id, below: parent)
+        let keeper = KeptNode(.instance, sessions, at: node, acl: acl, payload: try instance.configurationBytes())
+        try await keeper.begin(by: Deadline(after: timeout, on: sessions.runtime)) { .laterWins($0) }
+        return ServiceRegistration(instance, keeper)
     }
 
     /// Registers an instance, runs the body, and ends the registration.

@@ -89,7 +89,7 @@ public struct ProgressBoard: Sendable {
         let report = ProgressReport(total: total, text: text)
         let membership = try await group.join(
             as: name, payload: try report.configurationBytes(), timeout: timeout,
-            leftovers: .replace { ProgressRecords.report(in: $0) != nil })
+            isLeftover: { ProgressRecords.report(in: $0) != nil })
         return ProgressWorker(board: self, membership: membership, report: report)
     }
 

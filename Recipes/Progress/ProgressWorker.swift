@@ -73,8 +73,8 @@ public final class ProgressWorker: Sendable {
             return report
         }
         let keeper = membership.keeper
-        guard keeper.finish(.released) else { return }
-        await board.records.leave(last, at: keeper.path, replacing: keeper.owner)
+        guard keeper.finish(nil) else { return }
+        await board.records.leave(last, at: keeper.path, replacing: keeper.creation?.owner)
     }
 
     /// Writes the newest report. A write that failed in an outage is retried after the interval.

@@ -3,45 +3,68 @@ import ConclaveCore
 
 /// Operations on a single ephemeral node at the attempt's path, which other sessions may also try to create.
 extension Attempt {
-    /// Creates an ephemeral node of this session, replacing any ephemeral node at the path. If the call fails, it
-    /// leaves no node of this session behind.
+    /// What to do about a node that is in the way.
+    enum Resolution {
+        case wait
+        /// Replace the node in one transaction, or only its data if this session owns it.
+        case replace
+        /// Throw `nodeExists` with this message.
+        case refuse(String)
+
+        /// Lets the later of two sessions win. A persistent node belongs to another recipe.
+        static func laterWins(_ found: Stat) -> Resolution {
+            found.isOfSession ? .replace : .refuse("the node is not ephemeral, and is not replaced")
+        }
+    }
+
+    /// Creates an ephemeral node of this session, and returns the zxid of its creation. If the call fails, it leaves no
+    /// node behind.
     ///
-    /// If two sessions register at one path, the later one wins, and the earlier one finds out through a watch. A
-    /// persistent node belongs to another recipe, so it is kept and `nodeExists` is thrown.
-    func register(_ data: [UInt8]) async throws(ZooKeeperError) {
+    /// The name does not identify the attempt. An existing node counts as this attempt's only if the attempt may have
+    /// created one, this session owns the node, and the node is newer than the last zxid seen before the attempt.
+    @discardableResult
+    func claim(
+        _ data: [UInt8], resolving resolve: (Stat) async throws(ZooKeeperError) -> Resolution
+    ) async throws(ZooKeeperError) -> Zxid {
         try await client.awaitCleanup(at: path)
-        var (rounds, mayExist) = (0, false)
+        let seen = client.lastZxidSeen
+        var (mayExist, rounds) = (false, 0)
         do throws(ZooKeeperError) {
-            while rounds <= RecipeLimits.attempts.value {
-                do throws(ZooKeeperError) {
-                    if !mayExist, try await makeNode(data) != nil { return }
-                    mayExist = false
-                    if let stat = try await client.exists(path) {
-                        guard stat.isOfSession else {
-                            throw ZooKeeperError(
-                                .nodeExists, path: path, message: "the node is not ephemeral, and is not replaced")
-                        }
-                        if try await replaceNode(stat, by: data) { return }
-                    }
-                    rounds += 1
-                } catch {
-                    try await recover(from: error)
-                    mayExist = true
+            return try await until(despite: [.noWatcher]) { () throws(ZooKeeperError) in
+                guard rounds <= RecipeLimits.attempts.value else {
+                    throw ZooKeeperError(
+                        .nodeExists, path: path, message: "other clients re-created the node repeatedly")
                 }
+                if !mayExist, let made = try await makeNode(data, &mayExist) { return made }
+                guard let found = try await client.exists(path) else {
+                    (mayExist, rounds) = (false, rounds + 1)
+                    return nil
+                }
+                let isOwn = found.ephemeralOwner == client.sessionID
+                if exchange(&mayExist, with: false), isOwn, found.czxid > seen { return found.czxid }
+                switch try await resolve(found) {
+                case .refuse(let reason): throw ZooKeeperError(.nodeExists, path: path, message: reason)
+                case .wait: if try await watchExists(path)?.czxid == found.czxid { _ = try await wait() }
+                case .replace:
+                    mayExist = true
+                    if try await replaceNode(found, by: data), isOwn { return found.czxid }
+                    rounds += 1
+                }
+                return nil
             }
-            throw ZooKeeperError(.nodeExists, path: path, message: "other clients re-created the node repeatedly")
         } catch {
-            if !error.isSessionOver { client.removeIfOwned(path) }
+            if mayExist, !error.isSessionOver { client.removeIfOwned(path) }
             throw error
         }
     }
 
     /// Creates the ephemeral node and any missing parents. Returns `nil` if the node already exists.
-    func makeNode(_ data: [UInt8]) async throws(ZooKeeperError) -> Stat? {
+    private func makeNode(_ data: [UInt8], _ mayExist: inout Bool) async throws(ZooKeeperError) -> Zxid? {
         while true {
             do throws(ZooKeeperError) {
-                return try await client.create(path, data, mode: .ephemeral, acl: acl).stat
+                return try await client.create(path, data, mode: .ephemeral, acl: acl).stat.czxid
             } catch {
+                mayExist = error.isOutcomeUnknown
                 if error.code == .nodeExists { return nil }
                 guard error.code == .noNode, let parent = NodePath(path).parent else { throw error }
                 try await makeParents(parent.text)

@@ -119,9 +119,5 @@ final class IDBlocks: Sendable {
         return counter
     }
 
-    private var restarted: ZooKeeperError {
-        ZooKeeperError(
-            .dataInconsistency, path: path, message: "the counter was re-created; its ids would repeat"
-        )
-    }
+    private var restarted: ZooKeeperError { IDNodes.restarted(at: path) }
 }

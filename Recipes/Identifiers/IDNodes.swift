@@ -36,6 +36,10 @@ struct IDNodes: Hashable, Sendable {
                 : "the node's data is not a counter")
     }
 
+    static func restarted(at path: String) -> ZooKeeperError {
+        ZooKeeperError(.dataInconsistency, path: path, message: "the counter was re-created; its ids would repeat")
+    }
+
     /// Returns a new id.
     ///
     /// - Parameter sessions: provides the session that deletes leftover nodes if `client`'s session is lost.

@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import Synchronization
 
 /// Generates ids that are unique among all clients of an ensemble.
 ///
@@ -38,12 +39,14 @@ public final class SequentialIDs: Sendable {
 
     private let sessions: any SessionSource
     private let source: Source
+    private let issued = Mutex(IssuedIDs())
 
     /// Creates a generator at a path. The node is created when the first id is requested.
     ///
     /// - Parameters:
     ///   - client: the session that requests the ids.
-    ///   - path: the counter's node. Deleting it restarts the ids.
+    ///   - path: the counter's node. Deleting it restarts the ids, and this object then throws
+    ///     instead of repeating one.
     ///   - form: how ids are generated. A path that is used with one form rejects the other form.
     ///   - acl: the access control list of new nodes.
     public init(
@@ -66,8 +69,13 @@ public final class SequentialIDs: Sendable {
         // Retrying is safe, because an id generated on a lost session is only skipped.
         try await sessions.ask { client throws(ZooKeeperError) in
             switch source {
-            case .nodes(let nodes): try await nodes.draw(client, from: sessions)
-            case .blocks(let blocks): try await blocks.draw(client)
+            case .nodes(let nodes):
+                let floor = issued.withLock { $0.begin() }
+                defer { issued.withLock { $0.end(floor: floor) } }
+                let id = try await nodes.draw(client, from: sessions)
+                guard issued.withLock({ $0.accept(id, floor: floor) }) else { throw IDNodes.restarted(at: nodes.path) }
+                return id
+            case .blocks(let blocks): return try await blocks.draw(client)
             }
         }
     }

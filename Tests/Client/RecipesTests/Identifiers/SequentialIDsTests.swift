@@ -58,4 +58,31 @@ struct SequentialIDsTests {
             await #expect(throws: ZooKeeperError(.badArguments, path: live.path)) { try await wrong.next() }
         }
     }
+
+    @Test("A generator whose path was deleted throws instead of repeating an id", arguments: [false, true])
+    func deletedPath(isRecreated: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let ids = SequentialIDs(client, at: live.path)
+            for _ in 0..<3 { _ = try await ids.next() }
+            await ids.waitUntilClean()
+            try await client.deleteSubtree(live.path)
+            if isRecreated { _ = try await SequentialIDs(try await live.connect(), at: live.path).next() }
+            for _ in 0..<5 {
+                await #expect(throws: ZooKeeperError(.dataInconsistency, path: live.path)) { try await ids.next() }
+            }
+        }
+    }
+
+    @Test("Concurrent calls may get their ids in any order, but not the same id, however many ids lie between them")
+    func concurrentRepetition() {
+        var issued = IssuedIDs()
+        let (slow, slower) = (issued.begin(), issued.begin())
+        for id in Int64(1)...1_000 {
+            let floor = issued.begin()
+            _ = issued.accept(id, floor: floor)
+            issued.end(floor: floor)
+        }
+        #expect([issued.accept(0, floor: slow), issued.accept(1, floor: slower)] == [true, false])
+    }
 }

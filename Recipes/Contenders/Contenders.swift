@@ -30,7 +30,8 @@ public struct Contenders: Sendable {
     /// Returns the holders and waiters in the order in which they will hold. The list is empty if the path does not
     /// exist.
     ///
-    /// The list may be out of date when it arrives. Contenders that leave while it is being read are omitted.
+    /// The list may be out of date when it arrives. Contenders that leave while it is being read are omitted. During a
+    /// lock delay, no contender is a holder.
     ///
     /// - Parameter limit: how many to read, from the front of the queue.
     /// - Cost: one request for the names and one for each hundred contenders.
@@ -39,7 +40,9 @@ public struct Contenders: Sendable {
     }
 
     private func list(_ limit: Int, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [Contender] {
-        let names = try await client.childrenIfPresent(of: path).compactMap(ContenderName.init).sorted()
+        let children = try await client.childrenIfPresent(of: path)
+        let isDelayed = !HoldMarker.orphans(among: children).isEmpty
+        let names = children.compactMap(ContenderName.init).sorted()
         var contenders: [Contender] = []
         var onlySharedBefore = true
         var firstSequence: Int32?
@@ -54,7 +57,7 @@ public struct Contenders: Sendable {
                 guard case .data(let node) = answer, node.stat.isOfSession else { continue }
                 if contenders.isEmpty { firstSequence = name.sequence }
                 // When a Curator writer also takes the read lock, both of its nodes have the same sequence number.
-                let isHolder = name.sequence == firstSequence || name.isShared && onlySharedBefore
+                let isHolder = !isDelayed && (name.sequence == firstSequence || name.isShared && onlySharedBefore)
                 if !name.isShared { onlySharedBefore = false }
                 let token =
                     contenders.isEmpty
@@ -79,11 +82,14 @@ public struct Contenders: Sendable {
     /// The leader of an election does not listen for the request. The request is not written to a candidate's node if
     /// Curator's `LeaderLatch` could be watching that node, because the write would stall the latch.
     ///
-    /// - Returns: `false` if the contender's node no longer exists, or if the request was not written.
+    /// - Returns: `false` if the contender's node no longer exists, if it was waiting out a lock delay, or if the
+    ///   request was not written.
     /// - Cost: one request; three for a candidate of an election.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
-        try await Revocation.request(contender.path, with: sessions.session)
+        // The first contender holds unless it is waiting out a lock delay.
+        guard contender.isHolder || contender.position > 0 else { return false }
+        return try await Revocation.request(contender.path, with: sessions.session)
     }
 
     func node(_ name: String) -> String { NodePath.text(of: name, below: path) }

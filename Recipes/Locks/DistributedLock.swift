@@ -162,7 +162,7 @@ public struct DistributedLock: Sendable {
     /// Asks a holder to release the lock; see ``Contenders/requestRevocation(of:)``.
     @discardableResult
     public func requestRevocation(of contender: Contender) async throws(ZooKeeperError) -> Bool {
-        try await Revocation.request(contender.path, with: sessions.session)
+        try await Contenders(sessions, at: path).requestRevocation(of: contender)
     }
 
     // MARK: - Private

@@ -171,4 +171,20 @@ struct LockDelayTests {
             }
         }
     }
+
+    @Test("During a lock delay, the first waiter is neither listed nor revoked as the holder")
+    func noHolder() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let lock = DistributedLock(client, at: live.path, lockDelay: .seconds(60))
+            let grant = try await lock.acquire()
+            try await client.delete(grant.path)
+            _ = try await grant.lost()
+            let waiting = startTask { try await lock.acquire() }
+            defer { waiting.cancel() }
+            try await Live.waitUntil(1, contendAt: live.path, with: client)
+            let waiter = try #require(try await lock.contenders().first)
+            #expect(try await !lock.requestRevocation(of: waiter) && !waiter.isHolder)
+        }
+    }
 }

@@ -101,7 +101,7 @@ package enum InspectTool: ToolCommand {
         let contenders = queue.map { contender in
             JSON.object([
                 ("position", .integer(Int64(contender.position))),
-                ("holds", .bool(contender.isHolder && !found.isDelayed)),
+                ("holds", .bool(contender.isHolder)),
                 ("shared", .bool(contender.isShared)), ("identity", .string(contender.identity)),
                 ("since", .integer(contender.sinceMilliseconds)), ("session", .string(contender.session.description)),
                 ("token", .string(contender.token.description)), ("path", .string(contender.path)),

@@ -249,7 +249,8 @@ package enum LockTool: ToolCommand {
         let name = queue?.first.map {
             $0.identity.isEmpty || $0.isAskedToGiveUp ? "session \($0.session)" : $0.identity
         }
-        let by = queue == nil ? "; no server answers" : name.map { ", held by \($0)" } ?? ""
+        let state = queue?.first?.isHolder == false ? ", because of a lock delay" : name.map { ", held by \($0)" }
+        let by = queue == nil ? "; no server answers" : state ?? ""
         return ToolFailure(
             "the \(what) at \(path) was not acquired\(by)", status: ExitCode.notAcquired, isBusy: true)
     }

@@ -103,6 +103,7 @@ package struct WaitReporter: Sendable {
     /// Describes the current holder and the number of waiters ahead of `session`.
     package static func text(_ path: String, _ queue: [Contender], session: SessionID) -> String {
         guard let holder = queue.first else { return "waiting for \(path)" }
+        guard holder.isHolder else { return "waiting for \(path): in a lock delay" }
         let name = holder.identity.isEmpty ? "session \(holder.session)" : holder.identity
         let holders = queue.count(where: \.isHolder)
         let by = holders > 1 ? "\(name) and \(holders - 1) more" : name

@@ -83,10 +83,17 @@ public final class Membership: Sendable {
         guard isMember else { throw lostError() }
         if let new { keeper.payload = new }
         let client = keeper.client
+        // The name may have passed to another member while a session or a connection was lost.
+        var isInDoubt = keeper.creation?.owner != client.sessionID || client.lacksConnection
         do {
             // Each retry writes the newest payload, and first checks that the membership still holds the name.
             try await client.ask { client throws(ZooKeeperError) in
                 guard isMember else { throw lostError() }
+                if exchange(&isInDoubt, with: true),
+                    try await client.exists(path, consistency: .latest)?.ephemeralOwner != client.sessionID
+                {
+                    return
+                }
                 try await client.setData(at: path, to: payload)
             }
         } catch {

@@ -29,6 +29,8 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     let sessions: any SessionSource
     let path: String
     private let acl: [ACL]
+    /// If set, a registration replaces only the nodes of these sessions, and otherwise throws `nodeExists`.
+    package var replaceableSessions: Set<SessionID>?
 
     /// Creates a handle for the services below a path. The first registration creates the path.
     ///
@@ -65,7 +67,9 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         let parent = NodePath.text(of: instance.service, below: path)
         let node = NodePath.text(of: instance.id, below: parent)
         let keeper = KeptNode(.instance, sessions, at: node, acl: acl, payload: try instance.configurationBytes())
-        try await keeper.begin(by: Deadline(after: timeout, on: sessions.runtime)) { .laterWins($0) }
+        try await keeper.begin(by: Deadline(after: timeout, on: sessions.runtime)) {
+            replaceableSessions?.contains($0.ephemeralOwner) == false ? .refuse("the id is taken") : .laterWins($0)
+        }
         return ServiceRegistration(instance, keeper)
     }
 

@@ -126,4 +126,20 @@ struct GroupFaultTests {
             }
         }
     }
+
+    @Test("A heartbeat that is retried does not write to the node of a member that has taken the name")
+    func beatAfterTakeover() async throws {
+        try await Live.run { live in
+            let (relay, other) = (try Relay(), try await live.connect())
+            defer { relay.stop() }
+            let member = try await Group(try await live.connect(to: relay.connectString), at: live.path).join(as: "a")
+            relay.holdAnswers()
+            let beating = startTask { try await member.beat() }
+            try await until { try await other.exists(member.path)?.version == 1 }
+            try await other.transaction([.delete(member.path), .create(member.path, [7], mode: .ephemeral)])
+            relay.drop()
+            _ = await beating.result
+            #expect(try await other.data(at: member.path).bytes == [7])
+        }
+    }
 }

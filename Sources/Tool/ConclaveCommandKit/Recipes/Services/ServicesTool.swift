@@ -112,25 +112,26 @@ package enum ServicesTool: ToolCommand {
     ) async throws -> Int32 {
         var waitLimit = try arguments.duration(timeout)
         let replaced = ToolFailure("another client has registered the same id, \(instance.id)")
-        var registeredPath: String?
-        // The sessions of this process that may still own the node.
-        var ownSessions: Set<SessionID> = []
+        // The sessions of this process that may still own the node, or `nil` before the first registration.
+        var ownSessions: Set<SessionID>?
         return try await ConnectionOptions.withSessions(arguments, context) { client in
-            // A registration that another client has made during the outage is newer, and stays.
-            if let registeredPath, let owner = try await owner(of: registeredPath, client), !ownSessions.contains(owner)
-            {
-                throw replaced
-            }
-            ownSessions.insert(client.sessionID)
+            ownSessions?.insert(client.sessionID)
             let timeout = waitLimit
             // The timeout applies only to the first registration. After an outage, keep trying without a limit.
             waitLimit = nil
-            let services = Directory(client, at: arguments.text(base) ?? "/services")
-            let ending = try await services.withRegistration(instance, timeout: timeout) { registration in
-                (registeredPath, ownSessions) = (registration.path, [client.sessionID])
-                context.console.report(
-                    arguments.has(json) ? json(registration.instance).text : "registered \(registration.path)")
-                return try await registration.ended()
+            var services = Directory(client, at: arguments.text(base) ?? "/services")
+            // A registration that another client has made during the outage is newer, and stays.
+            services.replaceableSessions = ownSessions
+            let ending: ServiceRegistration<[String: String]>.Ending
+            do {
+                ending = try await services.withRegistration(instance, timeout: timeout) { registration in
+                    ownSessions = [client.sessionID]
+                    context.console.report(
+                        arguments.has(json) ? json(registration.instance).text : "registered \(registration.path)")
+                    return try await registration.ended()
+                }
+            } catch let error as ZooKeeperError where error.code == .nodeExists && ownSessions != nil {
+                throw replaced
             }
             switch ending {
             case .released: return ExitCode.success
@@ -138,12 +139,6 @@ package enum ServicesTool: ToolCommand {
             case .failed(let error): throw error
             }
         }
-    }
-
-    /// Returns the session that owns a node now, even if the client's server lags behind the leader.
-    private static func owner(of path: String, _ client: ZooKeeperClient) async throws -> SessionID? {
-        try await client.sync(path)
-        return try await client.exists(path).flatMap { $0.isOfSession ? $0.ephemeralOwner : nil }
     }
 
     // MARK: - Finding

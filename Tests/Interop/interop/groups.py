@@ -93,6 +93,42 @@ def with_kazoo(server):
         client.close()
 
 
+def idle_with_kazoo():
+    """Follows the manual's advice on paths that kazoo shares, and shows that the advice is needed."""
+    from kazoo.client import KazooClient
+    from kazoo.exceptions import NoNodeError
+    from . import harness
+    if harness.proving:
+        raise Skipped("there is nothing of ours to compare")
+    with Ours(settings={"tickTime": "300"}, properties={"znode.container.checkIntervalMs": "100"}) as server:
+        client = KazooClient(hosts=server.hosts)
+        client.start(20)
+        try:
+            uses = {}
+            client.ensure_path("/prepared")
+            for path in ("/prepared", "/container"):
+                ours = joined(server, path, "swift", "--party")
+                lock, election, party = client.Lock(path), client.Election(path), client.Party(path)
+                uses[path] = [lambda lock=lock: (lock.acquire(), lock.release()),
+                              lambda election=election: election.run(lambda: None),
+                              lambda party=party: (party.join(), party.leave())]
+                for use in uses[path]:
+                    use()
+                end_politely(ours)
+            wait_until(lambda: not client.exists("/container"), "the server removes the idle container")
+            for use in uses["/prepared"]:
+                use()
+            for use in uses["/container"]:
+                try:
+                    use()
+                except NoNodeError:
+                    continue
+                raise Failure("kazoo survives the removal of its path, so the manual's advice is out of date")
+        finally:
+            client.stop()
+            client.close()
+
+
 def on_both(body):
     def run():
         from . import harness
@@ -111,4 +147,5 @@ def on_both(body):
 CHECKS = [
     ("groups-curator", "Curator's GroupMember and `conclave members` see each other", on_both(with_curator)),
     ("groups-kazoo", "kazoo's Party and `conclave members` see each other", on_both(with_kazoo)),
+    ("groups-kazoo-idle", "kazoo's Lock, Election and Party outlast an idle period on a prepared path", idle_with_kazoo),
 ]

@@ -170,7 +170,7 @@ package enum RecipeLimits {
 
     package static let brokenRounds = Limit(
         "broken rounds that a barrier remembers", 16, .times,
-        beyond: "A member that resumes after its broken round was forgotten sees that round as opened.",
+        beyond: "A member that resumes after more broken rounds throws an error with an unknown outcome.",
         reason: "They are stored in one short node.")
 
     package static let checkedMembers = Limit(

@@ -17,6 +17,8 @@ public import ConclaveCore
 ///   `barrierBroken`. The next round is not affected. All members must use the same value of `breaks`.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Session loss**: waiters throw.
+/// - **Unknown outcome**: if a member gives up or fails after it has joined, the others may still have counted it. Its
+///   error then has `isOutcomeUnknown`.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the barrier of ZooKeeper's documentation, with versions for rounds.
 public struct CountBarrier: Sendable {
@@ -85,8 +87,8 @@ public struct CountBarrier: Sendable {
 
     // MARK: - Passing
 
-    /// A round's number, and the tracker of that round's members.
-    private typealias Members = (round: Int32, list: ArrivalTracker)
+    /// A round's number, the tracker of that round's members, and the zxid that created the barrier.
+    private typealias Members = (round: Int32, list: ArrivalTracker, barrier: Zxid)
 
     /// Joins the current round and waits until it ends.
     ///
@@ -106,10 +108,14 @@ public struct CountBarrier: Sendable {
                     if let before {
                         let list = arrivalTracker(as: id, in: version, of: value.count, before)
                         arrival = try await join(list, version, value, before, attempt)
-                        joined = (version, list)
+                        joined = (version, list, node.stat.czxid)
                     }
-                    guard let (round, members) = joined else {
+                    guard let (round, members, barrier) = joined else {
                         preconditionFailure("a member neither joined nor listed")
+                    }
+                    guard node.stat.czxid == barrier, value.remembers(round) else {
+                        throw ZooKeeperError(
+                            .holdLost, path: path, message: "the barrier no longer records how the round has ended")
                     }
                     if version == round, arrival != .opened {
                         let finding = arrival == .early ? nil : try await members.call(attempt)
@@ -139,7 +145,7 @@ public struct CountBarrier: Sendable {
             }
         } catch {
             if let joined, !error.isSessionOver { attempt.remove(joined.list.own) }
-            throw error
+            throw error.afterWrite(if: joined != nil && error.code != .barrierBroken)
         }
     }
 
@@ -204,6 +210,7 @@ public struct CountBarrier: Sendable {
     ) async throws(ZooKeeperError) -> Arrival {
         let others = before.names.filter { $0.hasPrefix("\(round)-") }.sorted().prefix(value.count - 1)
         var opens = others.count == value.count - 1 && others.count <= RecipeLimits.checkedMembers.value
+        var mayBeIn = false
         while true {
             do throws(ZooKeeperError) {
                 // The create precedes the version check, so that a retry after a lost reply gets `nodeExists` even if
@@ -226,9 +233,10 @@ public struct CountBarrier: Sendable {
                 return opens ? .opened : present.map { $0 < value.count } == true ? .early : .mayBeLast
             } catch {
                 if error.code == .nodeExists { return .mayBeLast }
-                let mayBeIn = error.isOutcomeUnknown || error.code.isWorthReconnecting
+                let isUnknown = error.isOutcomeUnknown || error.code.isWorthReconnecting
+                mayBeIn = isUnknown || mayBeIn && error.code != .badVersion
                 // Another member's node is gone or unreadable, so retry without opening the round.
-                if exchange(&opens, with: false), !mayBeIn, error.code != .badVersion { continue }
+                if exchange(&opens, with: false), !isUnknown, error.code != .badVersion { continue }
                 do throws(ZooKeeperError) {
                     try await attempt.recover(from: error)
                 } catch let end {

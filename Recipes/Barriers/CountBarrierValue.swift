@@ -9,8 +9,7 @@ import RecipeLayouts
 ///
 /// The node's version is the round number. Opening a round writes the node, which wakes all waiters.
 package struct CountBarrierValue: Hashable, Sendable {
-    /// How many broken rounds are remembered. A member that wakes after its broken round was forgotten treats that
-    /// round as opened.
+    /// How many broken rounds are remembered.
     package static var brokenLimit: Int { RecipeLimits.brokenRounds.value }
 
     package let count: Int
@@ -38,6 +37,9 @@ package struct CountBarrierValue: Hashable, Sendable {
         brokenRounds.append(round)
         brokenRounds = Array(brokenRounds.suffix(Self.brokenLimit))
     }
+
+    /// Returns whether the round would still be listed if it had been broken.
+    func remembers(_ round: Int32) -> Bool { brokenRounds.count < Self.brokenLimit || brokenRounds[0] <= round }
 
     package var bytes: [UInt8] {
         var text = String(count)

@@ -21,7 +21,10 @@ public import ConclaveCore
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Failed rounds**: the node `ready` is valid only while at least one member that joined before its creation is
 ///   still present. Otherwise the next member removes `ready`.
-/// - **Session loss**: waiters throw; with an `EnsembleClient` they keep waiting on the next session.
+/// - **Session loss**: a member that waits to enter throws. With an `EnsembleClient`, a member that waits to leave
+///   keeps waiting on the next session.
+/// - **Unknown outcome**: if a member gives up or fails after it has joined, the others may still have counted it and
+///   entered. Its error then has `isOutcomeUnknown`.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: the double barrier recipe of ZooKeeper's documentation.
 public struct DoubleBarrier: Sendable {
@@ -87,17 +90,23 @@ public struct DoubleBarrier: Sendable {
     public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrierMember {
         let nodes = DoubleBarrierNodes(path: path, member: AttemptID(drawnBy: sessions).text)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
-        return try await Attempt.run(sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts, addsNode: true) {
+        return try await Attempt.run(
+            sessions, at: path, acl: acl, by: deadline, afterLoss: .restartsUnlessWritten, addsNode: true
+        ) {
             attempt throws(ZooKeeperError) in
+            var hasJoined = false
             do throws(ZooKeeperError) {
-                try await enter(nodes, attempt)
+                let departures = breaks ? try await departures(nodes, attempt) : nil
+                let (created, first) = try await createMemberNode(nodes, attempt)
+                hasJoined = true
+                try await awaitOthers(nodes, since: created, first, departures, attempt)
             } catch {
-                if error.isSessionOver { throw error }
+                if error.isSessionOver { throw error.afterWrite(if: hasJoined) }
                 let removal = nodes.withdraw(with: attempt.client, after: error)
                 // Wait for the removal. A node deleted after this call has reported the break might break the next
                 // attempt too.
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }
-                throw error
+                throw error.afterWrite(if: hasJoined && error.code != .barrierBroken)
             }
             return DoubleBarrierMember(sessions, client: attempt.client, nodes: nodes)
         }
@@ -130,10 +139,11 @@ public struct DoubleBarrier: Sendable {
     /// The reads that are sent in the same round trip as the create of this member's node.
     private typealias FirstReads = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
 
-    /// Creates this member's node, and waits until `count` members are present.
-    private func enter(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
-        let departures = breaks ? try await departures(nodes, attempt) : nil
-        let (created, first) = try await createMemberNode(nodes, attempt)
+    /// Waits until `count` members are present. This member's node has the zxid `created`.
+    private func awaitOthers(
+        _ nodes: DoubleBarrierNodes, since created: Zxid, _ first: FirstReads?, _ departures: DepartureCount?,
+        _ attempt: Attempt
+    ) async throws(ZooKeeperError) {
         var asked = first
         var members = arrivalTracker(nodes, departures)
         // `badVersion` means that the round has ended since the members were listed.
@@ -176,8 +186,7 @@ public struct DoubleBarrier: Sendable {
 
     /// Creates this member's node.
     ///
-    /// The id is unique, so an existing node comes from a request whose reply was lost, or from this member's expired
-    /// session. A node of an expired session is replaced, so that the member does not count twice.
+    /// The id is unique, so an existing node comes from a request whose reply was lost.
     ///
     /// - Returns: the zxid that created the node, and the pending reads if they were sent with a successful create.
     private func createMemberNode(
@@ -197,9 +206,7 @@ public struct DoubleBarrier: Sendable {
             } catch let error where error.code == .noNode {
                 try await parents.missed(attempt)
             } catch let error where error.code == .nodeExists {
-                guard let found = try await client.exists(nodes.own) else { return nil }
-                if found.ephemeralOwner == client.sessionID { return (found.czxid, nil) }
-                try await client.deleteIfPresent(nodes.own)
+                if let found = try await client.exists(nodes.own) { return (found.czxid, nil) }
             }
             return nil
         }

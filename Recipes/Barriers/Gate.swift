@@ -36,13 +36,15 @@ public struct Gate: Sendable {
         self.acl = acl
     }
 
-    /// Closes the gate. Does nothing if it is closed already.
+    /// Closes the gate. After the call has returned, the gate stays closed until a client opens it, or with
+    /// `whileSessionLasts` at least until this session ends. Does nothing if the gate is already closed for that long.
     ///
     /// - Parameters:
     ///   - whileSessionLasts: whether the gate reopens when this client's session ends.
     ///   - identity: the node's data, such as who closed it and why.
-    /// - Throws: `dataInconsistency` if the node belongs to another recipe or is the parent of one; the error of a
-    ///   failed request.
+    /// - Throws: `nodeExists` if the gate is closed only while a session lasts, and could open sooner than this call
+    ///   asks; `dataInconsistency` if the node belongs to another recipe or is the parent of one; the error of a failed
+    ///   request.
     public func close(whileSessionLasts: Bool = false, identity: String = "") async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path, acl: acl) { attempt throws(ZooKeeperError) in
             let (data, mode): ([UInt8], CreateMode) = (
@@ -55,7 +57,14 @@ public struct Gate: Sendable {
                     // Reject another recipe's node. A mere parent may be a container, whose automatic removal would
                     // open the gate.
                     guard found.version == 0, !found.isOnlyParent else { throw foreign }
-                    return
+                    if !found.isOfSession || whileSessionLasts && found.ephemeralOwner == attempt.client.sessionID {
+                        return
+                    }
+                    // Replacing the node would let kazoo's waiters pass, and could cut the other closing short.
+                    throw ZooKeeperError(
+                        .nodeExists, path: path,
+                        message: "the gate is closed only until session \(found.ephemeralOwner) ends; "
+                            + "wait until it opens, and close it again")
                 }
                 throw ZooKeeperError(.noNode, path: path, message: "the node was deleted repeatedly")
             }
@@ -68,19 +77,28 @@ public struct Gate: Sendable {
             message: "the node is not a gate; it belongs to another recipe or is the parent of one")
     }
 
-    /// Opens the gate for all clients. Does nothing if it is open already.
+    /// Opens the gate for all clients. Does nothing if it is open already. A retry after a lost reply leaves a later
+    /// closing alone.
     ///
     /// - Throws: `dataInconsistency` if the node's data has been changed. A gate never changes its data, so such a node
     ///   belongs to another recipe and is not deleted.
     public func open() async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path) { attempt throws(ZooKeeperError) in
-            while true {
+            var closing: Zxid?
+            try await attempt.repeating { () throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
-                    return try await attempt.client.delete(path, version: 0)
+                    guard let found = try await attempt.client.exists(path, consistency: .latest),
+                        found.czxid == closing ?? found.czxid
+                    else { return }
+                    closing = found.czxid
+                } catch let error where error.code == .noAuth && closing == nil {
+                    // A client that may not read the node gets one try.
+                    closing = .zero
+                }
+                do throws(ZooKeeperError) {
+                    try await attempt.client.delete(path, version: 0)
                 } catch {
-                    if error.code == .noNode { return }
-                    if error.code == .badVersion { throw foreign }
-                    try await attempt.recover(from: error)
+                    if error.code != .noNode { throw error.code == .badVersion ? foreign : error }
                 }
             }
         }

@@ -58,6 +58,8 @@ final class Attempt {
         case ends
         /// The attempt restarts on the next session, if there is one. Its ephemeral nodes end with the old session.
         case restarts
+        /// The attempt restarts only if it has certainly written nothing that other clients may have acted on.
+        case restartsUnlessWritten
     }
 
     /// Runs `body` in a new attempt. When the deadline passes, `body` is cancelled and `deadlineExceeded` is thrown.
@@ -90,7 +92,9 @@ final class Attempt {
                 if error.code == .badArguments, let violation = NodePath(path).violation {
                     throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
                 }
-                guard afterLoss == .restarts, waits else { throw error }
+                guard waits, afterLoss == .restarts || afterLoss == .restartsUnlessWritten && !mayHaveWritten else {
+                    throw error
+                }
                 client = try source.successor(of: client, after: error)
             }
         }

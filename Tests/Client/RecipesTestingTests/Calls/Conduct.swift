@@ -47,6 +47,8 @@ struct Conduct: Sendable {
     var busy = Ending.fails(.deadlineExceeded)
     /// Whether a timeout of zero is a bad argument.
     var refusesZero = false
+    /// Whether other clients may act on the call while it waits, so that a timeout has an unknown outcome.
+    var mayBeCounted = false
 
     /// Waits, runs or follows, and goes on with the next session.
     static let wait = Conduct()
@@ -66,9 +68,9 @@ struct Conduct: Sendable {
     static let timedWrite = Conduct(
         inFlight: .succeeds(or: .sessionExpired, .connectionLoss), writes: true, waiting: .succeeds(or: .sessionExpired)
     )
-    /// Comes to a count barrier.
+    /// Comes to a count barrier or a double barrier.
     static let arrival = Conduct(
-        inFlight: .succeeds(or: .sessionExpired), writes: true, waiting: .fails(.sessionExpired))
+        inFlight: .succeeds(or: .sessionExpired), writes: true, waiting: .fails(.sessionExpired), mayBeCounted: true)
     /// Leaves a double barrier, and says so if the member had dropped out before.
     static let departure = Conduct(afterLoss: .fails(.sessionExpired, .holdLost))
     /// Writes under a hold.

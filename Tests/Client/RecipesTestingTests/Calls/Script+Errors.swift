@@ -24,7 +24,7 @@ extension Script {
                 await play.line.skip(Self.timeout)
                 let error = try await Self.error(of: running, play)
                 guard play.row.conduct.busy.allows(.failure(error)) || error.code == .deadlineExceeded,
-                    !error.isUnavailable, !error.isOutcomeUnknown
+                    !error.isUnavailable, error.isOutcomeUnknown == play.row.conduct.mayBeCounted
                 else { throw Deviation("ordinary waiting ended with \(error)") }
             }
         }

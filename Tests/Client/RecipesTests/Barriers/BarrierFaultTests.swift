@@ -212,4 +212,34 @@ struct BarrierFaultTests {
             }
         }
     }
+
+    @Test(
+        "A member that times out or loses its session after it has joined is told that it may have been counted",
+        arguments: [false, true], [false, true])
+    func mayBeCounted(isDouble: Bool, expires: Bool) async throws {
+        try await Live.run { live in
+            let (ensemble, peer) = (try EnsembleClient(connectingTo: LiveServer.servers), try await live.connect())
+            let timeout: Duration? = expires ? nil : .seconds(3)
+            let waiting = startTask {
+                if isDouble {
+                    return try await DoubleBarrier(ensemble, at: live.path, count: 2).together(timeout: timeout) {}
+                }
+                try await CountBarrier(ensemble, at: live.path, count: 2).pass(timeout: timeout)
+            }
+            try await until { try await live.names(with: peer).count == 1 }
+            if expires { try await Live.expire(ensemble.session) }
+            let error = await #expect(throws: ZooKeeperError.self) { try await waiting.value }
+            #expect(error?.code == (expires ? .sessionExpired : .deadlineExceeded) && error?.isOutcomeUnknown == true)
+            await ensemble.close()
+        }
+    }
+
+    @Test("A count barrier knows the end of a round until the list of broken rounds has passed it")
+    func forgottenRound() {
+        var value = CountBarrierValue(count: 2)
+        for round in 0..<Int32(CountBarrierValue.brokenLimit) { value.markBroken(round) }
+        #expect(value.remembers(0))
+        value.markBroken(99)
+        #expect(!value.remembers(0) && value.remembers(1))
+    }
 }

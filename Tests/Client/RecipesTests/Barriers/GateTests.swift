@@ -33,4 +33,38 @@ struct GateTests {
             try await gate.pass()
         }
     }
+
+    @Test(
+        "Closing a gate throws if its present closing could end sooner than the call asks", arguments: [false, true],
+        [false, true])
+    func shorterClosing(isTemporary: Bool, isSameSession: Bool) async throws {
+        try await Live.run { live in
+            let first = try await live.connect()
+            try await Gate(first, at: live.path).close(whileSessionLasts: true)
+            let gate = Gate(isSameSession ? first : try await live.connect(), at: live.path)
+            if isTemporary, isSameSession { return try await gate.close(whileSessionLasts: true) }
+            await #expect(throws: ZooKeeperError(.nodeExists, path: live.path)) {
+                try await gate.close(whileSessionLasts: isTemporary)
+            }
+        }
+    }
+
+    @Test("An opening whose reply is lost does not undo another client's next closing")
+    func openedOnce() async throws {
+        try await Live.run { live in
+            let (relay, other) = (try Relay(), Gate(try await live.connect(), at: live.path))
+            defer { relay.stop() }
+            let (gate, hasDeleted) = (
+                Gate(try await live.connect(to: relay.connectString), at: live.path), Shared(false)
+            )
+            try await other.close()
+            try await ClientStep.$observer.withValue({ step in
+                guard step.contains("delete"), !hasDeleted.value else { return }
+                if step.hasPrefix("send") { return relay.loseNextAnswer() }
+                hasDeleted.change { $0 = true }
+                await #expect(throws: Never.self) { try await other.close() }
+            }) { try await gate.open() }
+            #expect(try await !other.isOpen() && hasDeleted.value)
+        }
+    }
 }

@@ -87,7 +87,7 @@ final class Refuser: Sendable {
         }
     }
 
-    private static func frames(_ decoder: inout FrameDecoder, _ bytes: [UInt8]) -> [[UInt8]] {
+    static func frames(_ decoder: inout FrameDecoder, _ bytes: [UInt8]) -> [[UInt8]] {
         decoder.append(bytes.span)
         var frames: [[UInt8]] = []
         while let frame = try? decoder.nextFrame() { frames.append(Array(decoder.buffer[frame])) }
@@ -95,7 +95,7 @@ final class Refuser: Sendable {
     }
 
     /// The bytes of the frames, or of what is to come in their place.
-    private static func pass(_ frames: [[UInt8]], _ replace: ([UInt8]) -> [UInt8]?) -> [UInt8] {
+    static func pass(_ frames: [[UInt8]], _ replace: ([UInt8]) -> [UInt8]?) -> [UInt8] {
         frames.flatMap { frame in
             replace(frame) ?? (0..<4).map { UInt8(truncatingIfNeeded: frame.count >> (24 - 8 * $0)) } + frame
         }

@@ -1,3 +1,5 @@
+import ConclaveCore
+import ConclaveWire
 import Synchronization
 import Testing
 import VirtualTime
@@ -11,6 +13,7 @@ final class Relay: Sendable {
         var isStopped = false
         var answerBytes = 0
         var holdsAnswers = false
+        var admits: (@Sendable () -> Bool)?
     }
 
     private let refuser: Refuser?
@@ -53,6 +56,9 @@ final class Relay: Sendable {
     /// Lets requests through and swallows all answers, until the connections are cut.
     func holdAnswers() { state.withLock { $0.holdsAnswers = true } }
 
+    /// Calls `admits` for each later request other than a ping, and swallows the request if the result is `false`.
+    func screenRequests(_ admits: (@Sendable () -> Bool)?) { state.withLock { $0.admits = admits } }
+
     /// Refuses new connections and cuts all others. It may be called repeatedly.
     func stop() {
         state.withLock { state in
@@ -68,9 +74,16 @@ final class Relay: Sendable {
             server.cut()
         }
         state.withLock { if $0.isStopped { cut() } else { $0.links += [client, server] } }
-        client.receive { [refuser] bytes in
+        let decoder = Shared(FrameDecoder(maximumBytes: 1 << 30))
+        client.receive { [self] bytes in
             guard let bytes else { return cut() }
-            server.send(refuser?.toServer(bytes) ?? bytes)
+            if let refuser { return server.send(refuser.toServer(bytes)) }
+            server.send(
+                Refuser.pass(decoder.change { Refuser.frames(&$0, bytes) }) { frame in
+                    // Only the application's requests have positive xids.
+                    var reader = ByteReader(frame)
+                    return (try? reader.readInt32()) ?? 0 > 0 && state.withLock { $0.admits }?() == false ? [] : nil
+                })
         }
         server.receive { [self] bytes in
             guard let bytes else { return cut() }

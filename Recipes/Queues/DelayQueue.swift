@@ -60,7 +60,7 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
 
     /// Takes the first item that is due; `nil` if none is.
     public func tryTake() async throws(ZooKeeperError) -> Item? {
-        try await core.take(upTo: 1, .once)?.first
+        try await core.taker.take(upTo: 1, .once)?.first
     }
 
     /// Hands items to the body as ``DistributedQueue/consume(pauses:onFailure:until:_:)`` does.
@@ -100,12 +100,12 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
 
     /// Claims the first free item that is due; `nil` if none is.
     public func tryReceive() async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await core.claim(.once)
+        try await core.taker.claim(.once)
     }
 
     /// Returns the number of items, including those that are claimed or not yet due. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
+        try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
     /// Lists items in order of due time, each with the consumer that has claimed it. Costs two requests, plus one for

@@ -96,7 +96,7 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     /// Takes the first item; `nil` if there is none.
     public func tryTake() async throws(ZooKeeperError) -> Item? {
-        try await core.take(upTo: 1, .once)?.first
+        try await core.taker.take(upTo: 1, .once)?.first
     }
 
     // MARK: - Consuming
@@ -153,14 +153,14 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     /// Claims the first free item; `nil` if there is none.
     public func tryReceive() async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await core.claim(.once)
+        try await core.taker.claim(.once)
     }
 
     // MARK: - Inspecting
 
     /// Returns the number of items, including claimed ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
+        try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
     /// Lists items in queue order, each with the consumer that has claimed it. Costs two requests, plus one for each

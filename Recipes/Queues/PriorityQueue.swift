@@ -70,7 +70,7 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
 
     /// Takes the most urgent item; `nil` if there is none.
     public func tryTake() async throws(ZooKeeperError) -> Item? {
-        try await core.take(upTo: 1, .once)?.first
+        try await core.taker.take(upTo: 1, .once)?.first
     }
 
     /// Hands items to the body as ``DistributedQueue/consume(pauses:onFailure:until:_:)`` does.
@@ -110,12 +110,12 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
 
     /// Claims the most urgent free item; `nil` if there is none.
     public func tryReceive() async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await core.claim(.once)
+        try await core.taker.claim(.once)
     }
 
     /// Returns the number of items, including claimed ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.count() }
+        try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
     /// Lists items, most urgent first, each with the consumer that has claimed it. Costs two requests, plus one for

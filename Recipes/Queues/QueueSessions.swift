@@ -43,11 +43,11 @@ final class QueueSessions<Item: QueueItem>: Sendable {
 
     /// Puts items in order, waiting while the queue is full.
     func put(_ items: [Item], at place: ItemPlace, timeout: Duration?) async throws {
-        let prefix = try core.prefix(for: place)
+        let prefix = try core.putter.prefix(for: place)
         var rest = try payloads(of: items)
         do throws(ZooKeeperError) {
             try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
-                try await core.put(&rest, prefix: prefix, waitPolicy) ? () : nil
+                try await core.putter.put(&rest, prefix: prefix, waitPolicy) ? () : nil
             }
         } catch {
             // Earlier batches stay in the queue.
@@ -59,13 +59,13 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     func tryPut(_ item: Item, at place: ItemPlace) async throws -> Bool {
         let core = core
         var rest = try payloads(of: [item])
-        return try await core.put(&rest, prefix: try core.prefix(for: place), .once)
+        return try await core.putter.put(&rest, prefix: try core.putter.prefix(for: place), .once)
     }
 
     /// Takes up to `count` items, waiting until there is at least one.
     func take(upTo count: Int, timeout: Duration?) async throws(ZooKeeperError) -> [Item] {
         try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
-            try await core.take(upTo: count, waitPolicy)
+            try await core.taker.take(upTo: count, waitPolicy)
         }
     }
 
@@ -76,7 +76,9 @@ final class QueueSessions<Item: QueueItem>: Sendable {
 
     /// Claims the first free item. Retrying on the next session is safe, because a claim disappears with its session.
     func claimFirst(timeout: Duration?) async throws(ZooKeeperError) -> QueueDelivery<Item> {
-        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in try await core.claim(waitPolicy) }
+        try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
+            try await core.taker.claim(waitPolicy)
+        }
     }
 
     /// Hands items to the body, one at a time.

@@ -45,12 +45,12 @@ struct QueueExhaustionTests {
             await #expect(throws: Self.exhausted) { try await urgent.tryPut("x", priority: 1) }
 
             // A take of two whose caller has gone.
-            let taken = try await queue.core.draw(upTo: 2, claims: false).map(\.candidate)
+            let taken = try await queue.core.taker.screen.draw(upTo: 2, claims: false).map(\.candidate)
             let (id, mark) = (AttemptID(high: 1, low: 2), QueueMark(path: queue.core.nodes.marks + "/gone"))
             let removals = taken.flatMap { queue.core.nodes.removal(of: $0, acl: .open) }
-            _ = try await queue.core.perform([mark.write(id, acl: .open)] + removals)
+            _ = try await queue.core.taker.transactions.perform([mark.write(id, acl: .open)] + removals)
             #expect(try await queue.count() == 1)
-            queue.core.undo(id, mark, restoring: taken)
+            queue.core.taker.transactions.undo(id, mark, restoring: taken)
             await queue.waitUntilClean()
 
             let other = DistributedQueue<String>(client, at: "/q")

@@ -311,7 +311,7 @@ struct QueueFaultTests {
             let taken = QueueCandidate(name: name, data: Array("a".utf8), version: 0)
             // The second time the mark is gone: the item has been given back.
             for _ in 0..<2 {
-                queue.core.undo(id, mark, restoring: [taken])
+                queue.core.taker.transactions.undo(id, mark, restoring: [taken])
                 await queue.waitUntilClean()
                 #expect(try await queue.count() == 2)
             }

@@ -16,7 +16,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// How many times the item has been delivered, including this delivery.
     public let count: Int
     package let hold: Hold
-    private let core: QueueCore<Item>
+    private let queue: QueueTransactions
     private let candidate: QueueCandidate
     private let bytes: [UInt8]
     /// The zxid that created the claim.
@@ -24,11 +24,11 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// Fires when the servers have replied to the request that ends the claim; `nil` until that request is started.
     private let settlement = Mutex<OneShot<Void>?>(nil)
 
-    init(_ got: DrawnItem<Item>, claimed: Zxid, core: QueueCore<Item>) {
+    init(_ got: DrawnItem<Item>, claimed: Zxid, _ queue: QueueTransactions) {
         item = got.item
         name = got.candidate.name.text
         count = Int(got.candidate.version) + 1
-        self.core = core
+        self.queue = queue
         bytes = got.bytes
         self.claimed = claimed
         // The claim rewrote the item's data, so the version is one higher than when the item was read.
@@ -36,10 +36,10 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
             name: got.candidate.name, data: got.candidate.data, version: got.candidate.version &+ 1)
         // Every claim of an item has the same name; the item's version tells them apart.
         hold = Hold(
-            client: core.client, parent: core.nodes.item(candidate.name),
-            path: core.nodes.claim(candidate.name), token: FencingToken(claimed), isShared: false,
+            client: queue.client, parent: queue.nodes.item(candidate.name),
+            path: queue.nodes.claim(candidate.name), token: FencingToken(claimed), isShared: false,
             removal: .underVersion(candidate.version),
-            recipeTrace: RecipeTrace("queue item", at: core.settings.path, by: core.client))
+            recipeTrace: RecipeTrace("queue item", at: queue.settings.path, by: queue.client))
         hold.begin(ownWatch: nil)
     }
 
@@ -63,7 +63,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// - Throws: `holdLost` if the claim had already ended; the item may then be delivered again.
     public func finish() async throws(ZooKeeperError) {
         try await end(by: [
-            .delete(hold.path, version: nil), .delete(core.nodes.item(candidate.name), version: candidate.version),
+            .delete(hold.path, version: nil), .delete(queue.nodes.item(candidate.name), version: candidate.version),
         ])
     }
 
@@ -77,8 +77,8 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         guard pause > .zero, !isLast else { return try await giveBack() }
         // The claim node stays until the pause is over, which keeps other consumers from the item.
         try hold.releaseKeepingNode()
-        let (runtime, path) = (core.client.runtime, hold.path)
-        Task.detached(executorPreference: runtime.executor) { [weak client = core.client, claimed] in
+        let (runtime, path) = (queue.client.runtime, hold.path)
+        Task.detached(executorPreference: runtime.executor) { [weak client = queue.client, claimed] in
             // This task is never cancelled. If the client is deallocated meanwhile, the end of its session removes the
             // claim.
             try? await runtime.sleep(for: pause)
@@ -92,25 +92,25 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack() async throws(ZooKeeperError) {
         try await end(by: givingBack)
-        if isLast { core.reportDeadLetter(name, because: Undeliverable.deliveryLimit) }
+        if isLast { queue.reportDeadLetter(name, because: Undeliverable.deliveryLimit) }
     }
 
     /// Whether this is the last delivery that the queue allows.
-    private var isLast: Bool { core.settings.deliveryLimit.map { count >= $0 } ?? false }
+    private var isLast: Bool { queue.settings.deliveryLimit.map { count >= $0 } ?? false }
 
     /// Gives the item back without counting this delivery, for a consumer that is shutting down. Waits for the reply
     /// even if the task is cancelled.
     ///
     /// Resetting the count recreates the item's node. If the node cannot be recreated unchanged, the delivery counts.
     package func putBack() async throws(ZooKeeperError) {
-        try await core.client.runToEnd { [self] () async throws(ZooKeeperError) in
-            try await end { [core, candidate, givingBack] () async throws(ZooKeeperError) in
+        try await queue.client.runToEnd { [self] () async throws(ZooKeeperError) in
+            try await end { [queue, candidate, givingBack] () async throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
-                    let acl = try await core.client.acl(of: core.nodes.item(candidate.name)).acl
-                    _ = try await core.perform(core.nodes.uncounting(candidate, acl: acl) ?? givingBack)
+                    let acl = try await queue.client.acl(of: queue.nodes.item(candidate.name)).acl
+                    _ = try await queue.perform(queue.nodes.uncounting(candidate, acl: acl) ?? givingBack)
                 } catch let error where [.noAuth, .invalidACL, .quotaExceeded, .badArguments].contains(error.code) {
-                    core.report(error, "the interrupted delivery of the item \(candidate.name.text) is counted")
-                    _ = try await core.perform(givingBack)
+                    queue.report(error, "the interrupted delivery of the item \(candidate.name.text) is counted")
+                    _ = try await queue.perform(givingBack)
                 }
             }
         }
@@ -121,7 +121,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     package func waitUntilSettled() async {
         guard let settled = settlement.withLock({ $0 }), settled.value == nil else { return }
         _ = await Scope.run {
-            for await _ in core.client.states {}
+            for await _ in queue.client.states {}
         } until: { () async throws(CancellationError) in
             try await settled.wait()
             return true
@@ -131,17 +131,17 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// The operations that release the claim. After the last allowed delivery they also move the item to the dead
     /// letters.
     private var givingBack: [WriteOperation] {
-        let (item, release) = (core.nodes.item(candidate.name), WriteOperation.delete(hold.path, version: nil))
+        let (item, release) = (queue.nodes.item(candidate.name), WriteOperation.delete(hold.path, version: nil))
         guard isLast else { return [.check(item, version: candidate.version), release] }
-        let letter = NodePath.text(of: QueueMarks.zooKeeper, below: core.nodes.dead)
+        let letter = NodePath.text(of: QueueMarks.zooKeeper, below: queue.nodes.dead)
         return [
             release, .delete(item, version: candidate.version),
-            .create(letter, bytes, mode: .persistentSequential, acl: core.settings.acl),
+            .create(letter, bytes, mode: .persistentSequential, acl: queue.settings.acl),
         ]
     }
 
     private func end(by operations: [WriteOperation]) async throws(ZooKeeperError) {
-        try await end { [core] () async throws(ZooKeeperError) in _ = try await core.perform(operations) }
+        try await end { [queue] () async throws(ZooKeeperError) in _ = try await queue.perform(operations) }
     }
 
     /// Ends the claim by running `work`, which removes the claim node in one transaction. `work` is retried in the

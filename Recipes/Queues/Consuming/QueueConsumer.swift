@@ -40,7 +40,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         while !shutdown.isRequested {
             // An item claimed just as the shutdown begins is still handled, because its delivery has been counted.
             let claimed = try await shutdown.interrupting { () throws(ZooKeeperError) in
-                try await core.claim(.until(.never))
+                try await core.taker.claim(.until(.never))
             }
             guard case let delivery?? = claimed else { return }
             failures = try await handle(delivery, body) ? 0 : failures + 1

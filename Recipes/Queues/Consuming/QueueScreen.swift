@@ -1,0 +1,121 @@
+import ConclaveClient
+import ConclaveCore
+import RecipeLayouts
+
+/// Decodes the items that a consumer has drawn, and moves those that cannot be delivered to the dead letters.
+struct QueueScreen<Item: QueueItem>: QueuePart {
+    let reader: QueueReader
+    let transactions: QueueTransactions
+
+    var client: ZooKeeperClient { reader.client }
+    var settings: QueueSettings { reader.settings }
+
+    /// Returns up to `count` deliverable items to try, or none if no item is free.
+    ///
+    /// - Parameter claims: whether the caller will claim the items, so that the delivery limit applies.
+    func draw(upTo count: Int, claims: Bool, from snapshot: QueueSnapshot? = nil) async throws(ZooKeeperError)
+        -> [DrawnItem<Item>]
+    {
+        while true {
+            let candidates = try await reader.draw(upTo: count, claims: claims, from: snapshot)
+            let drawn = try await deliverable(candidates, claims: claims)
+            if candidates.isEmpty || !drawn.isEmpty { return drawn }
+        }
+    }
+
+    /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item
+    /// that cannot be decoded, or has reached the delivery limit, goes to the dead letters.
+    private func deliverable(_ candidates: [QueueCandidate], claims: Bool) async throws(ZooKeeperError) -> [DrawnItem<
+        Item
+    >] {
+        let deliveryLimit = claims ? settings.deliveryLimit ?? .max : .max
+        var usable: [DrawnItem<Item>] = []
+        for (place, candidate) in candidates.enumerated() {
+            let contents = QueueBrowser.contents(of: candidate.data, in: candidate.name)
+            let problem: any Error
+            do {
+                guard contents.count == 1 else { throw Undeliverable.notOneItem }
+                guard candidate.version < deliveryLimit else { throw Undeliverable.deliveryLimit }
+                let item = try Item(queueBytes: contents[0])
+                usable.append(DrawnItem(item: item, candidate: candidate, bytes: contents[0]))
+                continue
+            } catch {
+                problem = error
+            }
+            do {
+                if contents.count > 1 {
+                    try await split(candidate, contents)
+                } else {
+                    try await moveToDeadLetters(candidate, contents, because: problem)
+                }
+            } catch {
+                let untried = usable.map(\.candidate) + candidates[place...]
+                reader.giveBack(untried)
+                throw error
+            }
+        }
+        return usable
+    }
+
+    /// Splits a node that holds several Curator items into one node for each, at the end of the queue. The items go to
+    /// the dead letters if the queue's sequence numbers are exhausted.
+    private func split(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
+        } catch let error where error.code == .sequenceExhausted {
+            try await moveToDeadLetters(candidate, contents, because: error)
+        }
+    }
+
+    /// Moves an item to the dead letters. If their sequence numbers are exhausted, this client skips the item instead.
+    private func moveToDeadLetters(
+        _ candidate: QueueCandidate, _ contents: [[UInt8]], because problem: any Error
+    ) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
+            reportDeadLetter(candidate.name.text, because: problem)
+        } catch let error where error.code == .sequenceExhausted {
+            reader.skip(candidate)
+            report(problem, "the item \(candidate.name.text) is skipped, since the dead letters have no numbers left")
+        }
+    }
+
+    private func move(
+        _ candidate: QueueCandidate, to path: String, _ payloads: [[UInt8]]
+    ) async throws(ZooKeeperError) {
+        let creates = payloads.map {
+            WriteOperation.create(path, $0, mode: .persistentSequential, acl: settings.acl)
+        }
+        do throws(ZooKeeperError) {
+            try await client.runToEnd { () async throws(ZooKeeperError) in
+                try await transactions.move([candidate], creates)
+            }
+        } catch {
+            // Ignore the error if the item has already been moved or taken, whether by this client or by another.
+            guard nodes.isLost(candidate, to: error) else { throw error }
+        }
+        reader.recordWins([candidate])
+    }
+}
+
+extension QueuePart {
+    func reportDeadLetter(_ name: String, because problem: any Error) {
+        report(problem, "the item \(name) goes to the dead letters")
+    }
+}
+
+/// A decoded item from the read-ahead window, which the caller can now try to take or claim.
+struct DrawnItem<Item: QueueItem>: Sendable {
+    let item: Item
+    let candidate: QueueCandidate
+    /// The item's bytes, without Curator's envelope.
+    let bytes: [UInt8]
+}
+
+/// Why an item is not delivered, apart from an error in decoding it.
+enum Undeliverable: String, Error, CustomStringConvertible {
+    case notOneItem = "its node does not hold exactly one item"
+    case deliveryLimit = "it has reached the delivery limit"
+
+    var description: String { rawValue }
+}

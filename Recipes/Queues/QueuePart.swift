@@ -1,0 +1,92 @@
+import ConclaveClient
+import ConclaveCore
+import RecipeLayouts
+
+/// One of the types that implement a queue in one session; see ``QueueCore``. The extension has what they all need.
+protocol QueuePart: Sendable {
+    var client: ZooKeeperClient { get }
+    var settings: QueueSettings { get }
+}
+
+extension QueuePart {
+    var nodes: QueueNodes { QueueNodes(items: settings.path) }
+
+    /// Creates an ``Attempt`` on demand. Only calls that wait or recover from an error need one.
+    func makeAttempt() -> Attempt { Attempt(client, settings.path, settings.acl) }
+
+    /// Reconnects and syncs after a lost connection, and rethrows any other error.
+    func recover(from error: ZooKeeperError) async throws(ZooKeeperError) {
+        try await makeAttempt().recover(from: error)
+    }
+
+    /// Reports an error that no call of the queue throws.
+    func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
+        client.report(error, of: "queue", at: settings.path, consequence())
+    }
+
+    /// Joins a first-in, first-out line of waiters, and returns on reaching its head. Only the head watches the queue,
+    /// so a change wakes one client.
+    func waitForTurn(at path: String) async throws(ZooKeeperError) -> Hold {
+        let line = Contenders(client, at: path, identity: settings.identity, acl: settings.acl)
+        guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
+            preconditionFailure("an acquire without a deadline returned no hold and no error")
+        }
+        return hold
+    }
+
+    /// Waits for a connection if there is none. Callers do this before they send a transaction, because until then a
+    /// cancellation can take effect at once.
+    func awaitConnection() async throws(ZooKeeperError) {
+        if Task.isCancelled { throw ZooKeeperError(.cancelled, path: settings.path) }
+        let state = client.state
+        guard client.lacksConnection || state == .connecting || state.isOver else { return }
+        try await client.awaitConnection(for: settings.path)
+    }
+
+    /// Runs one put, take or claim within its deadline. A call that may wait and has a need is subject to the
+    /// session's ``AdmissionControl``. A non-blocking call ends as soon as there is no connection.
+    func call<R: Sendable>(
+        _ need: AdmissionGates.Need?, _ waitPolicy: QueueWaitPolicy,
+        timeoutMessage: @escaping @Sendable () -> String? = { nil },
+        _ work: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
+    ) async throws(ZooKeeperError) -> R {
+        let deadline =
+            switch waitPolicy {
+            case .once: Deadline(whileConnected: client, path: settings.path)
+            case .until(let deadline): deadline
+            }
+        // Consumers that time out are no reason for a warning, because they do so whenever the queue is empty.
+        let recipe: String? = if case .room = need { "queue" } else { nil }
+        // Consumers add nodes only to the state of the queue, so their cleanups do not hold puts back.
+        let place = recipe == nil ? settings.path + QueueMarks.stateSuffix : settings.path
+        let admission: Admission? =
+            if waitPolicy.waits, let need {
+                try await Admission(
+                    .init(need, at: place, warningAs: recipe), for: settings.path, of: client, by: deadline)
+            } else {
+                nil
+            }
+        return try await deadline.limit { [self] (expiry: Expiry) async throws(ZooKeeperError) -> R in
+            do throws(ZooKeeperError) {
+                guard let admission else { return try await work(expiry) }
+                return try await admission.run { () async throws(ZooKeeperError) in try await work(expiry) }
+            } catch {
+                guard error.code == .cancelled else { throw error }
+                throw expiry.error(at: settings.path, on: client, timeoutMessage()).afterWrite(if: error.mayHaveWritten)
+            }
+        }
+    }
+}
+
+/// How long a call waits for an item, for room, or for a connection.
+enum QueueWaitPolicy: Sendable {
+    case once
+    case until(Deadline)
+
+    var waits: Bool {
+        switch self {
+        case .once: false
+        case .until: true
+        }
+    }
+}

@@ -1,0 +1,208 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveSystem
+import Synchronization
+
+/// Finds free items for the takes and claims of one session, which *draw* them from a ``QueueWindow`` of items that
+/// were read ahead. Concurrent calls share one search.
+final class QueueReader: QueuePart {
+    private struct State: ~Copyable {
+        var window: QueueWindow
+        /// Identifies the queue node from which the window was filled; `nil` before the first search.
+        var incarnation: QueueIncarnation?
+        var search: SharedSearch?
+        /// How many calls have asked the window for items.
+        var draws = 0
+        let random: RuntimeRandom
+    }
+
+    let client: ZooKeeperClient
+    let settings: QueueSettings
+    let listing: QueueListing
+    private let state: Mutex<State>
+
+    init(_ client: ZooKeeperClient, _ settings: QueueSettings) {
+        (self.client, self.settings) = (client, settings)
+        listing = QueueListing(at: settings.path, ordering: settings.ordering)
+        state = Mutex(State(window: QueueWindow(ordering: settings.ordering), random: RuntimeRandom(client.runtime)))
+    }
+
+    /// How many draws have begun.
+    var draws: Int { state.withLock { $0.draws } }
+
+    /// The items whose presence does not end a wait; see ``QueueWindow/ignored``.
+    var ignored: Set<NodeName> { state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] } }
+
+    var skipped: Set<NodeName> { state.withLock { $0.window.skipped } }
+
+    // Each drawn item must be passed to one of the following methods; see ``QueueWindow``.
+
+    func recordWins(_ won: [QueueCandidate]) {
+        state.withLock { for candidate in won { $0.window.recordWin(candidate) } }
+    }
+    func recordLoss(_ candidate: QueueCandidate) { state.withLock { $0.window.recordLoss(candidate) } }
+    func giveBack(_ untried: [QueueCandidate]) { state.withLock { $0.window.giveBack(untried) } }
+    func skip(_ candidate: QueueCandidate) { state.withLock { $0.window.skip(candidate) } }
+
+    /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
+    /// item is free.
+    ///
+    /// - Parameters:
+    ///   - claims: whether the caller will claim the items. If so, the search skips claimed items before it reads them.
+    ///   - snapshot: the listing that ended the caller's wait. The search uses it in place of its first listing.
+    func draw(upTo count: Int, claims: Bool, from snapshot: QueueSnapshot?) async throws(ZooKeeperError)
+        -> [QueueCandidate]
+    {
+        try await awaitConnection()
+        let earlier = state.withLock { state in
+            if state.incarnation?.isCurrent == false {
+                state.incarnation = nil
+                state.window.reset()
+            }
+            state.draws += 1
+            return state.window.searches
+        }
+        var snapshot = snapshot
+        while true {
+            let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
+            guard candidates.isEmpty else { return candidates }
+            let (number, hasFound) = try await readAhead(upTo: count, claims: claims, snapshot.take())
+            // A search that began before this call may have missed items put since then, so it does not prove the
+            // queue empty.
+            guard hasFound || number <= earlier else { return [] }
+            try await awaitConnection()
+        }
+    }
+
+    /// Starts a search for free items, or joins the search in progress, and waits for its result.
+    ///
+    /// - Returns: the serial number of the search, and whether it found a free item.
+    private func readAhead(
+        upTo count: Int, claims: Bool, _ snapshot: QueueSnapshot?
+    ) async throws(ZooKeeperError) -> (Int, Bool) {
+        var seen: QueueSnapshot?
+        let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
+            defer { state.search?.waiters += 1 }
+            if let shared = state.search { return (shared, nil, false) }
+            if state.incarnation == nil { state.window.reset() }
+            // Reuse the caller's listing only if no other draw has begun since. Such a draw may share this search, and
+            // needs a listing made after its own start.
+            if snapshot?.draws == state.draws - 1 { seen = snapshot }
+            var random = state.random
+            let search = state.window.search(for: count, using: &random)
+            let shared = SharedSearch(number: state.window.searches)
+            state.search = shared
+            return (shared, search, state.incarnation == nil)
+        }
+        if let search {
+            // The search has its own task, so that cancelling one caller does not stop it for the other callers.
+            Task(executorPreference: client.runtime.executor) { [self, seen] in
+                shared.outcome.fire(await run(search, seen, claims: claims, isFirst: isFirst))
+            }
+        }
+        // The wait throws only when the task is cancelled.
+        if let outcome = try? await shared.outcome.wait() { return (shared.number, try outcome.get()) }
+        state.withLock { state in
+            if state.search?.number == shared.number {
+                state.search?.waiters -= 1
+            } else if settings.ordering != .arrival {
+                state.window.giveBack([])
+            }
+        }
+        throw ZooKeeperError(.cancelled, path: settings.path)
+    }
+
+    /// Runs a search, stores its results in the window, and returns whether it found a free item.
+    ///
+    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. It is then read concurrently with the
+    ///   search.
+    private func run(
+        _ search: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool, isFirst: Bool
+    ) async -> Result<Bool, ZooKeeperError> {
+        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
+        // before it is taken.
+        async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
+        let result: Result<QueueSearch, ZooKeeperError>
+        do throws(ZooKeeperError) {
+            result = .success(try await complete(search, snapshot, claims: claims))
+        } catch {
+            result = .failure(error)
+        }
+        let incarnation = await look
+        state.withLock { state in
+            if let incarnation { state.incarnation = incarnation }
+            // In a priority or delay queue a new item can come first, so a result that no caller waits for would be
+            // stale by the next draw.
+            let isWanted = settings.ordering == .arrival || state.search?.waiters != 0
+            if isWanted, case .success(let search) = result { state.window.learn(search) }
+            state.search = nil
+        }
+        return result.map { !$0.found.isEmpty }
+    }
+
+    /// Reads items until a free one is found, trying cached names before it lists the queue. Lists the claims only when
+    /// they can affect the result.
+    private func complete(
+        _ start: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool
+    ) async throws(ZooKeeperError) -> QueueSearch {
+        let now = client.runtime.wallTime.milliseconds
+        var (search, knowsClaims) = (start, false)
+        if let snapshot {
+            search.list(snapshot.free)
+            search.learnFirst(snapshot.first)
+            knowsClaims = true
+        }
+        while search.found.isEmpty {
+            do throws(ZooKeeperError) {
+                let names = search.next(now: now)
+                if !names.isEmpty {
+                    search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
+                    // An item with version 0 was never delivered, so it cannot have a claim.
+                    guard !knowsClaims, search.found.contains(where: { $0.version != 0 }) else { continue }
+                } else {
+                    if search.hasListedAll { break }
+                    search.list(try await listing.names(all: search.hasListed, with: client))
+                    knowsClaims = false
+                    guard claims, !search.names.isEmpty else { continue }
+                }
+                search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
+                knowsClaims = true
+            } catch {
+                try await recover(from: error)
+                (search, knowsClaims) = (start, false)
+            }
+        }
+        return search
+    }
+
+    /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.
+    func confirm(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) {
+        let unverified = state.withLock { state in candidates.filter { state.incarnation?.contains($0) != true } }
+        guard !unverified.isEmpty else { return }
+        try await client.sync(nodes.items)
+        let found = try await client.dataOfMany(unverified.map { nodes.item($0.name) })
+        for (candidate, node) in zip(unverified, found) where node?.stat.czxid != candidate.created {
+            throw ZooKeeperError(.noNode, path: nodes.item(candidate.name))
+        }
+    }
+
+    /// Refreshes an outdated ``QueueIncarnation`` while the consumer is idle, so that the request does not delay the
+    /// next take.
+    func renewIncarnation() async throws(ZooKeeperError) {
+        guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
+        let new = try await QueueIncarnation(at: nodes.items, client)
+        state.withLock { state in
+            guard state.search == nil, state.incarnation?.isCurrent == false else { return }
+            state.incarnation = new
+            state.window.reset()
+        }
+    }
+}
+
+/// A search for free items that is in progress. Concurrent callers share it.
+private struct SharedSearch {
+    let number: Int
+    /// Tells all waiting callers whether the search found a free item.
+    let outcome = OneShot<Result<Bool, ZooKeeperError>>()
+    var waiters = 0
+}

@@ -63,9 +63,9 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     /// Appends an item. Waits while the queue is full.
     ///
-    /// - Throws: `deadlineExceeded` or `cancelled` if there was no room in time, `sequenceExhausted`, `badArguments`
-    ///   for an item that is too large, or the error from encoding the item or from a request. After `operationTimeout`
-    ///   or the end of the session, it is unknown whether the item is in the queue.
+    /// - Throws: `deadlineExceeded` if there was no room in time, `cancelled`, `sequenceExhausted`, `badArguments` for
+    ///   an item that is too large, or the error from encoding the item or from a request. After `cancelled`,
+    ///   `operationTimeout` or the end of the session, the item may be in the queue all the same.
     public func put(_ item: Item, timeout: Duration? = nil) async throws {
         try await sessions.put([item], at: .atTheEnd, timeout: timeout)
     }

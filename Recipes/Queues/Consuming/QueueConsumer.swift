@@ -56,12 +56,15 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
     /// Runs the body, and then finishes the item or gives it back. Returns whether the item was handled without an
     /// error.
     private func handle(_ delivery: QueueDelivery<Item>, _ body: Body) async throws(ZooKeeperError) -> Bool {
+        // The body's error, if it has failed by itself and so the delivery counts.
+        var failure: (any Error)?
         do {
             try await delivery.hold.scope {
                 do {
                     try await body(delivery)
                 } catch {
                     let isStop = await shutdown.isStop(error, on: core.client)
+                    if !isStop { failure = error }
                     // A body that was cancelled because the claim was lost has nothing to give back.
                     guard delivery.hold.isLive else { throw error }
                     if isStop {
@@ -77,11 +80,13 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             }
             return true
         } catch {
-            if Task.isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
-            if !shutdown.isRequested || !error.isCancellation {
-                core.report(error, "delivery \(delivery.count) of the item \(delivery.name) has failed")
-                onFailure?(delivery, error)
+            let isCancelled = Task.isCancelled
+            if !isCancelled, !shutdown.isRequested || !error.isCancellation { failure = error }
+            if let failure {
+                core.report(failure, "delivery \(delivery.count) of the item \(delivery.name) has failed")
+                onFailure?(delivery, failure)
             }
+            if isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
             // The failure of one item does not stop the consumer. The next claim throws if the session is over.
             return false
         }

@@ -31,9 +31,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         self.queue = queue
         bytes = got.bytes
         self.claimed = claimed
-        // The claim rewrote the item's data, so the version is one higher than when the item was read.
-        candidate = QueueCandidate(
-            name: got.candidate.name, data: got.candidate.data, version: got.candidate.version &+ 1)
+        candidate = got.candidate.afterClaim
         // Every claim of an item has the same name; the item's version tells them apart.
         hold = Hold(
             client: queue.client, parent: queue.nodes.item(candidate.name),
@@ -105,13 +103,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     package func putBack() async throws(ZooKeeperError) {
         try await queue.client.runToEnd { [self] () async throws(ZooKeeperError) in
             try await end { [queue, candidate, givingBack] () async throws(ZooKeeperError) in
-                do throws(ZooKeeperError) {
-                    let acl = try await queue.client.acl(of: queue.nodes.item(candidate.name)).acl
-                    _ = try await queue.perform(queue.nodes.uncounting(candidate, acl: acl) ?? givingBack)
-                } catch let error where [.noAuth, .invalidACL, .quotaExceeded, .badArguments].contains(error.code) {
-                    queue.report(error, "the interrupted delivery of the item \(candidate.name.text) is counted")
-                    _ = try await queue.perform(givingBack)
-                }
+                try await queue.uncount(candidate, orElse: givingBack)
             }
         }
     }

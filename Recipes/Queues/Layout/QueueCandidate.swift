@@ -15,6 +15,9 @@ package struct QueueCandidate: Hashable, Sendable {
         self.version = version
         self.created = created
     }
+
+    /// The item as its consumer has it. A claim rewrites the item's data, which raises the version.
+    var afterClaim: QueueCandidate { QueueCandidate(name: name, data: data, version: version &+ 1) }
 }
 
 /// Builds the operations that take, claim and restore items. Takes and claims are conditional on the version that was

@@ -169,12 +169,29 @@ final class QueueTransactions: QueuePart {
             }
         } catch {
             if mayHave, !error.isSessionOver {
-                client.cleaner.start { client throws(ZooKeeperError) in
-                    try await client.sync(path)
-                    if try await client.findWrite(of: id, at: path) != nil { try await client.deleteIfPresent(path) }
+                client.cleanUp(at: nodes.state, to: "give back the item of an interrupted claim") {
+                    [self] client throws(ZooKeeperError) in
+                    guard try await client.findWrite(of: id, at: path, consistency: .latest) != nil else { return }
+                    do throws(ZooKeeperError) {
+                        try await uncount(candidate.afterClaim, orElse: [.delete(path)])
+                    } catch let error where error.code == .noNode || error.code == .badVersion {
+                        // Another library has taken or written the item.
+                        try await client.deleteIfOwned(path, incarnation: nil)
+                    }
                 }
             }
             throw error
+        }
+    }
+
+    /// Releases a claim without counting its delivery, or performs `fallback` if the item cannot be recreated unchanged.
+    func uncount(_ claimed: QueueCandidate, orElse fallback: [WriteOperation]) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            let acl = try await client.acl(of: nodes.item(claimed.name)).acl
+            _ = try await perform(nodes.uncounting(claimed, acl: acl) ?? fallback)
+        } catch let error where [.noAuth, .invalidACL, .quotaExceeded, .badArguments].contains(error.code) {
+            report(error, "the interrupted delivery of the item \(claimed.name.text) is counted")
+            _ = try await perform(fallback)
         }
     }
 

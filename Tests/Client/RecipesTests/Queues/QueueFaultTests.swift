@@ -319,4 +319,47 @@ struct QueueFaultTests {
             #expect(try await queue.take() == "a")
         }
     }
+
+    @Test("A claim that is cancelled while its reply is missing does not count as a delivery")
+    func cancelledClaim() async throws {
+        try await Live.run { live in
+            let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
+            defer { relay.stop() }
+            let path = live.path + "/jobs"
+            let (queue, peer) = (DistributedQueue<String>(client, at: path), DistributedQueue<String>(other, at: path))
+            try await peer.put(contentsOf: ["first", "job", "last"])
+            // The second claim reads the third item ahead, so that the next request is the claim itself.
+            for _ in 0..<2 { try await queue.receive().finish() }
+            relay.holdAnswers()
+            let claiming = startTask { try await queue.receive() }
+            try await until { try await peer.list().first?.deliveries == 1 }
+            claiming.cancel()
+            await #expect(throws: ZooKeeperError.self) { try await claiming.value }
+            relay.drop()
+            #expect(try await peer.receive().count == 1)
+        }
+    }
+
+    @Test("A failure of the body reaches onFailure even if the consumer is cancelled while it gives the item back")
+    func failureAtCancellation() async throws {
+        try await Live.run { live in
+            let (client, relay) = try await live.connectCounted()
+            defer { relay.stop() }
+            let queue = DistributedQueue<String>(client, at: live.path + "/jobs", deliveries: 1)
+            let (failures, isGivingBack) = (Shared<[String]>([]), OneShot<Void>())
+            try await queue.put("job")
+            let consumer = startTask {
+                try await queue.consume(onFailure: { _, error in failures.change { $0.append("\(error)") } }) { _ in
+                    relay.screenRequests {
+                        isGivingBack.fire(())
+                        return true
+                    }
+                    throw InvalidConfiguration("on purpose")
+                }
+            }
+            isGivingBack.observe { consumer.cancel() }
+            _ = await consumer.result
+            #expect(failures.value == ["on purpose"])
+        }
+    }
 }

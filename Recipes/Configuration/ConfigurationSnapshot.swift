@@ -77,7 +77,8 @@ public struct ConfigurationDraft: Sendable {
         }
         switch Result(catching: { try coding.value(stored) }) {
         case .success(let old):
-            content[name] = try coding.encode(value, replacing: old, storedAs: stored, in: "the key \(key)")
+            content[name] = try coding.encode(
+                value, replacing: coding.bytes(old), storedAs: stored, in: "the key \(key)")
         case .failure(let error):
             // The data may be a newer version of this type, or another type whose fields would not belong here.
             let bytes = try coding.bytes(value)

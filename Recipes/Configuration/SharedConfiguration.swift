@@ -187,11 +187,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                     let version = node.stat.version
                     return try await publish(change(version == 0 ? nil : ifEmptied), expecting: .version(version))
                 }
-                let (old, stored) = (try revision.get(), node.bytes)
-                let new = try change(old.value)
-                try options.validation?(new)
-                let bytes = try bytes(of: new, replacing: old.value, storedAs: stored)
-                return try await publish(new, as: bytes, expecting: .version(old.version))
+                let (new, bytes) = try edit(revision.get().value, storedAs: node.bytes, change)
+                return try await publish(new, as: bytes, expecting: .version(node.stat.version))
             } catch let error as ZooKeeperError
                 where error.path == path
                 && (error.code == .badVersion || error.code == .nodeExists || error.code == .noNode && current != nil)
@@ -202,10 +199,16 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         }
     }
 
-    /// Returns the bytes with which an update replaces `stored`, which decodes to `old`.
-    package func bytes(of new: Value, replacing old: Value, storedAs stored: [UInt8]) throws -> [UInt8] {
-        let merged = try coding.encode(new, replacing: old, storedAs: stored, in: path)
-        return try coding.forOtherDefaults(merged, replacing: old, storedAs: stored)
+    /// Applies a change to `old`, which `stored` decodes to, and returns the new value and the bytes to store.
+    package func edit(_ old: Value, storedAs stored: [UInt8], _ change: (Value) throws -> Value) throws -> (
+        value: Value, bytes: [UInt8]
+    ) {
+        // The old value is encoded first, because the change may alter an instance of a class in place.
+        let known = try coding.bytes(old)
+        let new = try change(old)
+        try options.validation?(new)
+        let merged = try coding.encode(new, replacing: known, storedAs: stored, in: path)
+        return (new, try coding.forOtherDefaults(merged, replacing: old, encodedAs: known, storedAs: stored))
     }
 
     // MARK: - Private

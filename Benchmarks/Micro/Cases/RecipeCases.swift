@@ -55,7 +55,7 @@ private func settingUpdate(entries: Int) -> MicroCase {
             let old = try shared.value(of: stored, version: 0, zxid: .zero)
             var new = old
             new.sales[0].percent += 1
-            keep(try shared.bytes(of: new, replacing: old, storedAs: stored).count)
+            keep(try shared.edit(old, storedAs: stored) { _ in new }.bytes.count)
         }
     }
 }
@@ -77,5 +77,5 @@ let recipeCases: [MicroCase] = [
         let setting = try quietSetting(Settings())
         return { for _ in 0..<1_024 { keep(setting.value.rate) } }
     },
-    settingUpdate(entries: 1_000), settingUpdate(entries: 10_000),
+    settingUpdate(entries: 100), settingUpdate(entries: 1_000),
 ]

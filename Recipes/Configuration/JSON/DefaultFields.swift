@@ -22,18 +22,24 @@ struct DefaultFields: Sendable {
         }
         let decoder = observe(content)
         guard decoder.kind != .other else { return nil }
-        self.init(tree, readBy: decoder)
+        self.init(tree, of: content, readBy: decoder)
     }
 
-    private init(_ tree: JSONTree, readBy decoder: TreeDecoder) {
+    private init(_ tree: JSONTree, of content: Any?, readBy decoder: TreeDecoder) {
         guard let values = tree.members else { return }
         if decoder.kind == .fields { own = values }
         // An enum with a hand-written encoding may use the same keys for different cases.
         guard decoder.kind != .choice || values.count == 1 else { return }
         let plain = { (key: [UInt8]) in NearestName.plain(String(decoding: key, as: UTF8.self)) }
         let renamed = Dictionary(grouping: decoder.members.filter { values[$0.key] == nil }) { plain($0.key) }
+        let properties = decoder.kind == .fields ? content.map { Mirror(reflecting: $0).children } : nil
         for (key, value) in values where value.members != nil {
-            nested[key] = (decoder.members[key] ?? renamed[plain(key)]?.first?.value).map { Self(value, readBy: $0) }
+            let property = properties?.first { $0.label.map(NearestName.plain) == plain(key) }?.value
+            // A decoder may skip a property of this value, or throw before it. That property is observed by itself.
+            let reader = decoder.members[key] ?? renamed[plain(key)]?.first?.value
+            nested[key] =
+                reader.map { Self(value, of: property, readBy: $0) }
+                ?? property.flatMap { Self(of: $0, encodedAs: value) }
         }
     }
 
@@ -91,11 +97,14 @@ extension ValueCoding where Value: ConfigurationValue {
     /// Rewrites the result of an update so that readers with other defaults see only the intended change. The writer's
     /// defaults are left out, and a cleared field becomes `null`.
     ///
-    /// - Parameter old: the value that `stored` decodes to.
+    /// - Parameter old: the value that `stored` decodes to, and which is encoded again as `before`.
     /// - Returns: `result` itself if it is not JSON, or if this coding would read the rewritten form as another value.
-    func forOtherDefaults(_ result: [UInt8], replacing old: Value, storedAs stored: [UInt8]) throws -> [UInt8] {
-        guard let known = JSONTree(try bytes(old)), let fields = DefaultFields(of: old, encodedAs: known),
-            let original = JSONTree(stored), let whole = JSONTree(result)
+    func forOtherDefaults(_ result: [UInt8], replacing old: Value, encodedAs before: [UInt8], storedAs stored: [UInt8])
+        throws -> [UInt8]
+    {
+        guard let known = JSONTree(before), let whole = JSONTree(result),
+            before != stored && defaults != nil || whole.lacksKey(of: known),
+            let fields = DefaultFields(of: old, encodedAs: known), let original = JSONTree(stored)
         else { return result }
         let trimmed =
             defaults == nil ? fields.complete(whole) { _ in .null } : fields.trim(whole, stored: original, known: known)
@@ -104,6 +113,13 @@ extension ValueCoding where Value: ConfigurationValue {
         func meaning(_ document: [UInt8]) -> JSONTree? { (try? bytes(value(document))).flatMap { JSONTree($0) } }
         guard let read = meaning(trimmed.bytes), read.unordered == meaning(result)?.unordered else { return result }
         return trimmed.bytes
+    }
+}
+
+extension JSONTree {
+    /// Returns whether `other` has a key, outside lists, that this tree lacks.
+    fileprivate func lacksKey(of other: JSONTree) -> Bool {
+        other.members?.contains { members?[$0.key]?.lacksKey(of: $0.value) ?? true } ?? false
     }
 }
 

@@ -35,10 +35,17 @@ struct StoredSpelling {
     /// The pairs for the elements of a list. A set or a dictionary may be written again in another order.
     var elements: [StoredSpelling] {
         guard let stored = stored.elements, let known = known.elements else { return [] }
-        let origins = Self.match(known.map(\.meaning.unordered), with: stored.map(\.meaning.unordered))
+        let forms = known.map(\.meaning.unordered)
+        // Different elements with the same loose form, such as two orders of one list, are paired only if they are equal.
+        let kinds = Dictionary(zip(forms, known.map(Optional.some))) { $0 == $1 ? $0 : nil }
+        let isAmbiguous = { (form: JSONTree) in kinds[form] == .some(nil) }
+        let key = { (form: JSONTree, element: JSONTree) in isAmbiguous(form) ? JSONTree.array([form, element]) : form }
+        let origins = Self.match(zip(forms, known).map(key), with: stored.map { key($0.meaning.unordered, $0) })
         let isInOrder = stored.count == known.count && known.indices.allSatisfy { origins[$0] ?? $0 == $0 }
         return known.indices.compactMap { index in
-            guard let origin = isInOrder ? index : origins[index], stored[origin].agrees(with: known[index]) else {
+            guard let origin = isInOrder && !isAmbiguous(forms[index]) ? index : origins[index],
+                stored[origin].agrees(with: known[index])
+            else {
                 return nil
             }
             return StoredSpelling(stored: stored[origin], known: known[index])

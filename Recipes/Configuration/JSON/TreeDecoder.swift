@@ -21,24 +21,34 @@ final class TreeDecoder: Decoder {
 
     let tree: JSONTree
     let codingPath: [any CodingKey]
-    private(set) var kind = Kind.other
     /// The decoders of the members that the type has asked for.
     private(set) var members: [[UInt8]: TreeDecoder] = [:]
     /// The keys that the type has asked for in vain.
     private(set) var absentKeys: [any CodingKey] = []
     /// The decoders of the elements that the type has asked for.
     private(set) var elements: [TreeDecoder] = []
+    /// Whether the type has opened the object at all, with a fixed set of keys, and to list the keys that are present.
+    fileprivate var access = (isOpened: false, hasFixedKeys: false, listsKeys: false, listsFixedKeys: false)
+    private var isEnum = false
     private var expectedType: (any Decodable.Type)?
 
     init(_ tree: JSONTree, at codingPath: [any CodingKey] = []) { (self.tree, self.codingPath) = (tree, codingPath) }
+
+    var kind: Kind {
+        guard access.isOpened else { return .other }
+        // A wrapper may hide an enum, whose decoder lists its fixed keys to find the one that holds the payload.
+        let isCase = access.listsFixedKeys && tree.members?.count == 1 && tree.members?.first?.value.members != nil
+        return isEnum || isCase ? .choice : access.listsKeys && !access.hasFixedKeys ? .entries : .fields
+    }
 
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
         guard tree.members != nil else { throw mismatch(expectedType ?? [String: Any].self) }
         // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
-        if kind == .other { kind = Key(stringValue: "\u{0}") == nil ? .fields : .entries }
-        return KeyedDecodingContainer(Members(decoder: self))
+        let isFixed = Key(stringValue: "\u{0}") == nil
+        (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || isFixed)
+        return KeyedDecodingContainer(Members(decoder: self, isFixed: isFixed))
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
@@ -53,7 +63,7 @@ final class TreeDecoder: Decoder {
         expectedType = type
         do {
             let value = try Value(from: self)
-            if kind != .other, Mirror(reflecting: value).displayStyle == .enum { kind = .choice }
+            if access.isOpened, Mirror(reflecting: value).displayStyle == .enum { isEnum = true }
             return value
         } catch Swift.DecodingError.dataCorrupted(let refusal)
             where refusal.underlyingError == nil && refusal.codingPath.count == codingPath.count
@@ -117,9 +127,11 @@ private struct SingleValue: SingleValueDecodingContainer {
 
 private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let decoder: TreeDecoder
+    let isFixed: Bool
     var codingPath: [any CodingKey] { decoder.codingPath }
     var allKeys: [Key] {
-        decoder.tree.sortedMembers.compactMap { Key(stringValue: String(decoding: $0.key, as: UTF8.self)) }
+        if isFixed { decoder.access.listsFixedKeys = true } else { decoder.access.listsKeys = true }
+        return decoder.tree.sortedMembers.compactMap { Key(stringValue: String(decoding: $0.key, as: UTF8.self)) }
     }
 
     func contains(_ key: Key) -> Bool { decoder.member(key) != nil }

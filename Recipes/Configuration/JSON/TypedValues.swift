@@ -37,7 +37,10 @@ extension TreeDecoder {
 
     /// Reads the most common values without the cost of a `JSONDecoder`.
     private func plainValue<Value>(_ type: Value.Type) -> Value? {
-        guard let text = tree.asLiteral else { return type == String.self ? tree.asString as? Value : nil }
+        if type == String.self { return tree.asString as? Value }
+        if type == URL.self { return tree.asString.flatMap { URL(string: $0) } as? Value }
+        guard let text = tree.asLiteral else { return nil }
+        if type == Float.self { return Float(text).flatMap { $0.isNormal ? $0 as? Value : nil } }
         if type == Int.self { return Int(text) as? Value }
         if type == Bool.self { return Bool(text) as? Value }
         if type == Double.self { return Double(text).flatMap { $0.isNormal ? $0 as? Value : nil } }
@@ -58,7 +61,8 @@ extension TreeDecoder {
     private func duration() throws -> Duration {
         if tree.elements != nil { return try Duration(from: self) }
         if let duration = tree.asString.flatMap(Duration.init(typed:)) { return duration }
-        throw mismatch(Duration.self, requiring: #"a Duration, which needs quotes and a unit, as in "250ms" or "30s""#)
+        throw mismatch(
+            Duration.self, requiring: #"a Duration such as "30s", in quotes and with the unit ms, s, m, h or d"#)
     }
 }
 
@@ -73,6 +77,8 @@ extension Duration {
     /// The tool's options take a bare number as seconds, but the author of a setting may as well mean milliseconds.
     fileprivate init?(typed text: String) {
         guard text.last?.isLetter == true, let duration = WrittenDuration.parse(text) else { return nil }
+        // Less than a millisecond would silently become zero.
+        guard duration > .zero || !text.contains(where: { $0.isNumber && $0 != "0" }) else { return nil }
         self = duration
     }
 }

@@ -213,12 +213,14 @@ extension ValueCoding {
     /// know. Encodings other than JSON are unaffected.
     ///
     /// - Parameters:
-    ///   - old: the value that `stored` decodes to.
+    ///   - knownBytes: the encoding of the value that `stored` decodes to.
     ///   - place: the node or key, which a refusal names.
     /// - Throws: `InvalidConfiguration` if a field would be lost, or the error of the encoding.
-    func encode(_ new: Value, replacing old: Value, storedAs stored: [UInt8], in place: String) throws -> [UInt8] {
+    func encode(_ new: Value, replacing knownBytes: [UInt8], storedAs stored: [UInt8], in place: String) throws
+        -> [UInt8]
+    {
         func refusal(_ reason: String) -> InvalidConfiguration { .init("\(place) is not updated: \(reason)") }
-        let (knownBytes, newBytes) = (try bytes(old), try bytes(new))
+        let newBytes = try bytes(new)
         guard knownBytes != stored, let known = JSONTree(knownBytes), let changed = JSONTree(newBytes) else {
             return newBytes
         }

@@ -88,10 +88,10 @@ package enum ConfigTool: ToolCommand {
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
-            // A rollback defaults to the largest history limit, so that it does not trim versions that a later rollback
-            // may need.
-            let limit = kept ?? (action == "rollback" ? RecipeLimits.history.value : 0)
-            let value = Value(client, at: path, options: .init(historyLimit: limit))
+            let value = Value(client, at: path)
+            let writer = SettingWriter(client: client, path: path, historyLimit: kept, expectation: expectation) {
+                context.console.errorLine("\(Tool.name) config: warning: \($0)")
+            }
             switch action {
             case "get":
                 guard let revision = try await value.current(consistency: arguments.has(latest) ? .latest : .sequential)
@@ -104,15 +104,12 @@ package enum ConfigTool: ToolCommand {
                     show(revision, arguments, context)
                 }
             case "set":
-                let writer = SettingWriter(client: client, path: path, historyLimit: kept, expectation: expectation) {
-                    context.console.errorLine("\(Tool.name) config: warning: \($0)")
-                }
                 report(
                     try await arguments.has(merge) ? writer.merge(new) : writer.replace(with: new), arguments, context)
             case "history":
                 for revision in try await value.history(limit: shown ?? 100) { list(revision, arguments, context) }
             case "rollback":
-                report(try await value.rollBack(to: version, expecting: expectation), arguments, context)
+                report(try await writer.rollBack(to: version), arguments, context)
             default: try await answers(value, arguments, context)
             }
             return ExitCode.success

@@ -14,7 +14,9 @@ package struct SettingEdit {
         do {
             let document = try JSONDocument(new)
             noteRepetition(in: document)
-            noteKeys(of: JSONTree(old) ?? .null, droppedBy: document.tree, "; --merge changes only the given fields")
+            noteDropped(
+                Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
+                "; --merge changes only the given fields")
         } catch {
             let consequence = "so subscribers that expect JSON will ignore it: \(error)"
             if JSONTree(old) != nil {
@@ -34,22 +36,33 @@ package struct SettingEdit {
         }
         let changes = try parse(patch, "VALUE")
         let stored = try parse(old.isEmpty ? Array("{}".utf8) : old, "the stored value of \(path)")
-        bytes = stored.tree.merging(changes.tree).bytes
+        let merged = stored.tree.merging(changes.tree)
+        bytes = merged.bytes
         noteRepetition(in: changes)
         noteRepetition(in: stored, "the stored value")
         if stored.hasComments { warnings.append("the comments in the stored value are not kept") }
-        if changes.tree.members == nil {
-            noteKeys(of: stored.tree, droppedBy: changes.tree, ", because it is no object")
+        let replaced = Self.keys(of: stored.tree, missingIn: merged).filter { key in
+            key.parent.reduce(changes.tree) { $0[$1] }.members == nil
         }
+        noteDropped(replaced, ", because it replaces their object")
         // Subscribers cannot notice such a slip, because the real field is still there.
         for (added, parent) in Self.keys(of: changes.tree, missingIn: stored.tree).prefix(Self.keysShown) {
-            let names = parent.reduce(stored.tree) { $0[$1] }.sortedMembers.map {
-                String(decoding: $0.key, as: UTF8.self)
-            }
-            guard let meant = NearestName.suggestion(for: added, among: names) else { continue }
-            warnings.append(
-                "the key \(Self.text(parent + [added])) is new; did you mean \(Self.text(parent + [meant]))?")
+            guard let meant = Self.path(resembling: added, in: stored.tree) else { continue }
+            let nested = meant.map { Self.text([$0]) }.reversed().joined(separator: " inside ")
+            warnings.append("the key \(Self.text(parent + [added])) is new; did you mean \(nested)?")
         }
+    }
+
+    /// Returns the path of a stored key whose name or dotted path is almost `name`. Numbered keys are not alike.
+    private static func path(resembling name: String, in tree: JSONTree, below parent: [String] = []) -> [String]? {
+        guard name.count > 2, name.last?.isNumber == false else { return nil }
+        for (key, value) in tree.sortedMembers {
+            let text = String(decoding: key, as: UTF8.self)
+            let own = parent + [text]
+            if NearestName.areAlike(name, text) || name == own.joined(separator: ".") { return own }
+            if let found = path(resembling: name, in: value, below: own) { return found }
+        }
+        return nil
     }
 
     private mutating func noteRepetition(in document: JSONDocument, _ subject: String = "VALUE") {
@@ -58,8 +71,7 @@ package struct SettingEdit {
         warnings.append("\(subject) repeats the key \(name) at \(place), and only its first value counts")
     }
 
-    private mutating func noteKeys(of old: JSONTree, droppedBy new: JSONTree, _ advice: String) {
-        let keys = Self.keys(of: old, missingIn: new)
+    private mutating func noteDropped(_ keys: [(name: String, parent: [String])], _ advice: String) {
         guard !keys.isEmpty else { return }
         let names = keys.prefix(Self.keysShown).map { Self.text($0.parent + [$0.name]) }.joined(separator: ", ")
         let rest = keys.count > Self.keysShown ? " and \(keys.count - Self.keysShown) more" : ""

@@ -3,7 +3,8 @@ import ConclaveCore
 import RecipeLayouts
 import Recipes
 
-/// Publishes the value of `config set`. Like the console, it continues a history that the value already has.
+/// Publishes the value of `config set` or `config rollback`.
+/// Like the console, it continues a history that the value already has.
 struct SettingWriter {
     typealias Value = SharedConfiguration<[UInt8]>
 
@@ -15,13 +16,7 @@ struct SettingWriter {
     let warn: (String) -> Void
 
     func replace(with bytes: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
-        var old: NodeData?
-        do {
-            old = try await client.dataIfPresent(at: path)
-        } catch {
-            // A client may be allowed to write a node that it may not read.
-            guard error.code == .noAuth else { throw error }
-        }
+        let old = try await readIfAllowed()
         for warning in SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
         return try await publish(bytes, over: old, expecting: expectation)
     }
@@ -53,20 +48,40 @@ struct SettingWriter {
         _ bytes: [UInt8], over old: NodeData?, expecting expectation: Value.Expectation
     ) async throws -> ConfigurationRevision<[UInt8]> {
         do {
-            if historyLimit == nil, let old, try await hasHistory(old) {
-                // The publishers' limit is not stored in the tree. The next publisher trims the history to it.
-                let value = Value(
-                    client, at: path, options: .init(historyLimit: VersionName.historyLimit), acl: try await entryACL())
+            if let value = try await continuingHistory(of: old) {
                 return try await value.publish(bytes, expecting: expectation)
             }
         } catch let error as ZooKeeperError
             where [.noAuth, .invalidACL, .badArguments, .quotaExceeded].contains(error.code)
         {
+            guard historyLimit == nil else { throw error }
             // A write that is possible by itself must not fail because of a history that the user has not asked for.
             warn("the new version cannot be added to the history: \(error)")
         }
         return try await Value(client, at: path, options: .init(historyLimit: historyLimit ?? 0)).publish(
             bytes, expecting: expectation)
+    }
+
+    func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
+        let value = try await continuingHistory(of: readIfAllowed()) ?? Value(client, at: path, options: keeping)
+        return try await value.rollBack(to: version, expecting: expectation)
+    }
+
+    /// The publishers' limit is not stored in the tree. The next publisher trims the history to it.
+    private var keeping: ConfigurationOptions<[UInt8]> { .init(historyLimit: historyLimit ?? VersionName.historyLimit) }
+
+    /// A client may be allowed to write a node that it may not read.
+    private func readIfAllowed() async throws(ZooKeeperError) -> NodeData? {
+        do {
+            return try await client.dataIfPresent(at: path)
+        } catch let error where error.code == .noAuth {
+            return nil
+        }
+    }
+
+    private func continuingHistory(of old: NodeData?) async throws -> Value? {
+        guard let old, try await hasHistory(old) else { return nil }
+        return Value(client, at: path, options: keeping, acl: try await entryACL())
     }
 
     private func hasHistory(_ value: NodeData) async throws -> Bool {
@@ -75,7 +90,8 @@ struct SettingWriter {
         guard try await client.exists(folder) != nil else { return false }
         let history = try await client.children(of: folder)
         guard let newest = history.names.max().flatMap({ VersionName($0) }) else { return false }
-        let entry = try await client.dataIfPresent(at: NodePath.text(of: newest.text, below: folder))
+        // The data only breaks a tie, and an entry may be closed to this client.
+        let entry = try? await client.dataIfPresent(at: NodePath.text(of: newest.text, below: folder))
         // The value is read again, so that a concurrent publication cannot make the history seem ahead of it.
         let value = try await client.dataIfPresent(at: path) ?? value
         let holdsValue = !value.bytes.isEmpty && entry?.bytes == value.bytes
@@ -85,8 +101,11 @@ struct SettingWriter {
     /// Returns the value's ACL, so that its copy in the history is no more widely readable. The servers hide password
     /// hashes from a client that may not administer the node, and such entries are given to this client instead.
     private func entryACL() async throws -> [ACL] {
-        try await client.acl(of: path).acl.map {
-            $0.identity.scheme == "digest" && $0.identity.id.hasSuffix(":x") ? ACL($0.permissions, for: .creator) : $0
+        let acl = try await client.acl(of: path).acl
+        let isPublic = acl.contains { $0.identity == .anyone && $0.permissions.contains(.read) }
+        return acl.compactMap { entry in
+            guard entry.identity.scheme == "digest", entry.identity.id.hasSuffix(":x") else { return entry }
+            return isPublic ? nil : ACL(entry.permissions, for: .creator)
         }
     }
 }

@@ -35,7 +35,8 @@ struct SchemaEvolutionTests {
         let old = try coding.value(stored)
         var new = old
         change(&new)
-        return String(decoding: try coding.encode(new, replacing: old, storedAs: stored, in: "/n"), as: UTF8.self)
+        return String(
+            decoding: try coding.encode(new, replacing: coding.bytes(old), storedAs: stored, in: "/n"), as: UTF8.self)
     }
 
     @Test("A missing field takes its default, also in a nested struct and inside Coded")

@@ -133,8 +133,9 @@ struct TypedSettingTests {
                 default: new.rate += 1
                 }
             }
-            let encoded = try coding.encode(new, replacing: old, storedAs: stored, in: "/n")
-            let updated = try coding.forOtherDefaults(encoded, replacing: old, storedAs: stored)
+            let encoded = try coding.encode(new, replacing: coding.bytes(old), storedAs: stored, in: "/n")
+            let updated = try coding.forOtherDefaults(
+                encoded, replacing: old, encodedAs: coding.bytes(old), storedAs: stored)
             #expect(try coding.value(updated) == new)
             let key = ["rate", "new", "set"][Int(random.next() % 3)]
             let merged = try #require(JSONTree(updated)).merging(
@@ -175,7 +176,7 @@ struct TypedSettingTests {
             (#"{"maxRate":777.5}"#, #""maxRate" is not a valid Int"#),
             (#"{"level":"777"}"#, #""level" is not a valid Level"#),
             (#"{"pool":777}"#, #""pool" is not of the type Pool"#),
-            (#"{"timeout":777}"#, "needs quotes and a unit"), (#"{"timeout":"777"}"#, "needs quotes and a unit"),
+            (#"{"timeout":777}"#, "is not a Duration"), (#"{"timeout":"777"}"#, "is not a Duration"),
             (
                 #"{"tenants":{"777":{"size":1,"Idle":1}}}"#,
                 #"reads "tenants.*.Idle", and no value is given for "tenants.*.idle""#
@@ -228,5 +229,40 @@ struct TypedSettingTests {
         #expect(snake?.mainPool == Pool(size: 3, idle: 30) && warning == nil)
         #expect(Self.read(#"{"main_pool":{"sise":3}}"#, Snake()).warning?.contains("main_pool.sise") == true)
         #expect(Self.read(#"{"main_pool" 1}"#, Snake()).warning?.contains("line 1, column 14") == true)
+    }
+
+    @Test("An update does not confuse entries whose lists differ only in their order")
+    func permutedLists() throws {
+        let (coding, stored) = (
+            ValueCoding<[Double: [String]]>.typedJSON, Array(#"[1.0,["a","b"],2.0,["b","a"]]"#.utf8)
+        )
+        for known in [#"[1,["a","b"],2,["b","a"]]"#, #"[2,["b","a"],1,["a","b"]]"#] {
+            let new = [1.0: ["a", "b"], 2: ["b", "a"], 3: []]
+            #expect(
+                try coding.value(coding.encode(new, replacing: Array(known.utf8), storedAs: stored, in: "/n")) == new)
+        }
+    }
+
+    @Test("A hand-written decoder gets its defaults, even if it lists all keys and refuses the default itself")
+    func handWritten() {
+        struct Strict: Codable, ConfigurationValue {
+            struct AnyKey: CodingKey {
+                let stringValue: String
+                var intValue: Int? { nil }
+                init(stringValue: String) { self.stringValue = stringValue }
+                init?(intValue: Int) { nil }
+            }
+            var key = "", pool = Pool(size: 4, idle: 30)
+            init() {}
+            init(from decoder: any Decoder) throws {
+                let count = try decoder.container(keyedBy: AnyKey.self).allKeys.count
+                let fields = try decoder.container(keyedBy: CodingKeys.self)
+                key = try fields.decode(String.self, forKey: .key)
+                guard count == 2, !key.isEmpty else { throw InvalidConfiguration("no key") }
+                pool = try fields.decode(Pool.self, forKey: .pool)
+            }
+        }
+        #expect(Self.read(#"{"key":"k"}"#, Strict()).value?.pool == Strict().pool)
+        #expect(Self.read(#"{"key":"k","pool":{"idle":1}}"#, Strict()).value?.pool == Pool(size: 4, idle: 1))
     }
 }

@@ -168,8 +168,8 @@ struct ConfigToolTests {
                 let acl = [ACL(.all, for: Identity(scheme: "ip", id: "127.0.0.1"))]
                 try await client.setACL(of: "/c", to: acl)
                 for value in ["good", "bad"] { #expect(await tool.run("config", "set", "/c", value).errors == "") }
-                #expect(try await client.acl(of: "/c/history/0000000001").acl == acl)
                 _ = await tool.run("config", "rollback", "/c", "1")
+                for version in 1...3 { #expect(try await client.acl(of: "/c/history/000000000\(version)").acl == acl) }
                 #expect(await tool.run("config", "get", "/c").output == "good")
                 let large = await tool.run("config", "set", "/c", String(repeating: "x", count: 600_000))
                 #expect(large.status == 0 && large.errors.contains("cannot be added to the history"))

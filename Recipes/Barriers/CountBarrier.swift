@@ -55,7 +55,7 @@ public struct CountBarrier: Sendable {
     /// - Returns: the number of the round.
     /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request;
     ///   `badArguments` if the barrier has a different count; `noNode` if no count was given and the barrier does not
-    ///   exist.
+    ///   exist; `holdLost` if the member's node or the record of its round is gone.
     @discardableResult
     public func pass(timeout: Duration? = nil) async throws(ZooKeeperError) -> Int32 {
         let id = AttemptID(drawnBy: sessions).text

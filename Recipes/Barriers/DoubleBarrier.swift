@@ -146,6 +146,8 @@ public struct DoubleBarrier: Sendable {
     ) async throws(ZooKeeperError) {
         var asked = first
         var members = arrivalTracker(nodes, departures)
+        // The leaving members of an earlier round may have listed this member, unless the first reads show no `ready`.
+        var mayBeAwaited = true
         // `badVersion` means that the round has ended since the members were listed.
         return try await attempt.until(despite: [.badVersion]) { () throws(ZooKeeperError) in
             let look = asked.take()
@@ -157,6 +159,8 @@ public struct DoubleBarrier: Sendable {
                     return nil
                 }
             } else {
+                if mayBeAwaited, look == nil { try await standAside(nodes, attempt) }
+                mayBeAwaited = false
                 switch try await members.call(attempt, asked: look?.members) {
                 case .open: break
                 case .complete: if try await make(nodes.ready, data: [], members.version, attempt) { return () }
@@ -176,6 +180,16 @@ public struct DoubleBarrier: Sendable {
             // they leave.
             if breaks, try await isBroken(nodes, attempt) { throw ZooKeeperError(.barrierBroken, path: path) }
             return ()
+        }
+    }
+
+    /// Writes this member's node, which tells the members of an earlier round not to wait for it.
+    private func standAside(_ nodes: DoubleBarrierNodes, _ attempt: Attempt) async throws(ZooKeeperError) {
+        do {
+            try await attempt.client.setData(at: nodes.own, to: Array(identity.utf8))
+        } catch {
+            // The next listing reports a missing node, and a barrier needs no permission to write.
+            guard error.code == .noNode || error.code == .noAuth else { throw error }
         }
     }
 

@@ -77,20 +77,22 @@ public final class DoubleBarrierMember: Sendable {
 
     /// Deletes this member's node, and waits until the other members of the round have deleted theirs.
     private func depart(_ attempt: Attempt) async throws(ZooKeeperError) {
-        var round: Int32?
+        var since: Zxid?
         // `noNode` and `badVersion` mean that another member has deleted a node or written the parent.
         try await attempt.until(despite: [.noNode, .badVersion]) { () throws(ZooKeeperError) in
             guard let children = try await list(attempt) else { return () }
-            // A member that joined too late for this round may have ended it, and now waits for the next one.
-            if let round, round != children.stat.version, children.stat.dataLength == 0 {
-                return children.names.contains(nodes.member) ? try await attempt.client.deleteIfPresent(nodes.own) : ()
-            }
-            round = round ?? children.stat.version
+            let start = since ?? children.stat.pzxid
+            since = start
             switch known.withLock({ nodes.leaving(among: children.names, of: &$0) }) {
             case .remove: try await attempt.client.deleteIfPresent(nodes.own)
             case .wait(let name):
-                guard try await attempt.watchExists(nodes.path)?.version == children.stat.version else { return nil }
-                if try await attempt.watchExists(nodes.node(name)) != nil { _ = try await attempt.wait() }
+                guard let other = try await attempt.watchExists(nodes.node(name)) else { return nil }
+                // A member that has joined too late for this round writes its node, and waits for the next round.
+                if other.mzxid > start, try await attempt.client.exists(nodes.ready).map({ $0.czxid > start }) ?? true {
+                    _ = known.withLock { $0?.remove(NodeName(name)) }
+                } else {
+                    _ = try await attempt.wait()
+                }
             case .end(let last):
                 if last.contains(nodes.ready) {
                     try await nodes.remove(last, endingRoundOf: children.stat, attempt.client)

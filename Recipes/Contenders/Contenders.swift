@@ -41,8 +41,9 @@ public struct Contenders: Sendable {
 
     private func list(_ limit: Int, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [Contender] {
         let children = try await client.childrenIfPresent(of: path)
-        let isDelayed = !HoldMarker.orphans(among: children).isEmpty
         let names = children.compactMap(ContenderName.init).sorted()
+        // kazoo, whose names lack this prefix, ignores lock delays.
+        let isDelayed = names.first?.text.hasPrefix("_c_") == true && !HoldMarker.orphans(among: children).isEmpty
         var contenders: [Contender] = []
         var onlySharedBefore = true
         var firstSequence: Int32?

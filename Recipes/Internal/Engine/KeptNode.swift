@@ -13,9 +13,9 @@ final class KeptNode: Sendable {
         case instance
     }
 
-    /// The paths of the members that a session keeps or is creating.
+    /// For each path, the member that a session keeps or is creating, or the instance that it has registered last.
     private final class Names: SessionLocal {
-        let taken = Mutex<Set<NodeName>>([])
+        let taken = Mutex<[NodeName: ObjectIdentifier]>([:])
     }
 
     private struct State {
@@ -98,7 +98,7 @@ final class KeptNode: Sendable {
         return true
     }
 
-    /// Ends the node and deletes it in the background. Returns `nil` if it had already ended.
+    /// Ends the node and deletes it in the background. Returns `nil` if there is nothing to delete.
     ///
     /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
     @discardableResult
@@ -106,7 +106,9 @@ final class KeptNode: Sendable {
         guard ending.fire(error) else { return nil }
         // The name becomes free only once the cleanup is pending, so that the next member waits for it.
         defer { stop() }
-        let (client, task) = state.withLock { ($0.client, $0.task) }
+        let (client, task, names) = state.withLock { ($0.client, $0.task, $0.names) }
+        // A later registration of this session has taken the node over.
+        if let last = names?.taken.withLock({ $0[NodeName(path)] }), last != ObjectIdentifier(self) { return nil }
         return client.cleanUp(at: path) { [path] client throws(ZooKeeperError) in
             // The task may be creating the node again.
             await task?.value
@@ -119,19 +121,28 @@ final class KeptNode: Sendable {
 
     private func stop() {
         let (names, task) = state.withLock { ($0.names.take(), $0.task) }
-        _ = names?.taken.withLock { $0.remove(NodeName(path)) }
+        unlist(from: names)
         task?.cancel()
     }
 
+    private func unlist(from names: Names?) {
+        names?.taken.withLock { if $0[NodeName(path)] == ObjectIdentifier(self) { $0[NodeName(path)] = nil } }
+    }
+
     private func move(to next: ZooKeeperClient) throws(ZooKeeperError) {
-        let names = role == .member ? next.locals[Names.self] : nil
+        let names = next.locals[Names.self]
         let scope = try state.withLock { state throws(ZooKeeperError) in
             guard isKept else { throw ZooKeeperError(.cancelled, path: path) }
-            guard names?.taken.withLock({ $0.insert(NodeName(path)).inserted }) != false else {
+            let isFree =
+                role == .instance
+                || names.taken.withLock {
+                    $0[NodeName(path)] == nil && $0.updateValue(ObjectIdentifier(self), forKey: NodeName(path)) == nil
+                }
+            guard isFree else {
                 throw ZooKeeperError(
                     .nodeExists, path: path, message: "this client is a member under that name already")
             }
-            _ = state.names?.taken.withLock { $0.remove(NodeName(path)) }
+            unlist(from: state.names)
             (state.client, state.names) = (next, names)
             return state.scope
         }
@@ -143,7 +154,10 @@ final class KeptNode: Sendable {
         resolving resolve: (Stat) async throws(ZooKeeperError) -> Attempt.Resolution
     ) async throws(ZooKeeperError) {
         let creation = (try await attempt.claim(data, resolving: resolve), attempt.client.sessionID)
-        state.withLock { $0.creation = creation }
+        state.withLock { state in
+            state.creation = creation
+            state.names?.taken.withLock { $0[NodeName(path)] = ObjectIdentifier(self) }
+        }
     }
 
     private func keep() async {

@@ -107,4 +107,41 @@ struct DoubleBarrierRoundTests {
             try await DoubleBarrier(client, at: live.path, count: 1).together {}
         }
     }
+
+    @Test(
+        "A leaving member waits for a late member that has entered, but not for one that waits for the next round",
+        arguments: [false, true])
+    func lateMember(hasEntered: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            // The members' names are random, and decide who leaves first.
+            for round in 0..<8 {
+                let path = "\(live.path)/\(round)"
+                let barrier = DoubleBarrier(client, at: path, count: 2)
+                let entering = startTask { try await barrier.enter() }
+                let (first, second) = (try await barrier.enter(), try await entering.value)
+                let mayGoOn = OneShot<Void>()
+                let late = startTask {
+                    try await ClientStep.$observer.withValue({
+                        if !hasEntered, $0.hasPrefix("answer") { await mayGoOn.outcome() }
+                    }) {
+                        try await barrier.enter()
+                    }
+                }
+                if hasEntered { _ = try await late.value } else { try await until { try await barrier.members() == 3 } }
+                let leaving = startTask { try await first.leave(timeout: hasEntered ? .milliseconds(500) : nil) }
+                try await client.runtime.sleep(for: .milliseconds(100))
+                await second.withdrawAndWait()
+                try await client.runtime.sleep(for: .milliseconds(100))
+                mayGoOn.fire(())
+                if hasEntered {
+                    await #expect(throws: ZooKeeperError(.deadlineExceeded, path: path)) { try await leaving.value }
+                }
+                let ending = startTask { try await late.value.withdraw() }
+                if !hasEntered { try await leaving.value }
+                late.cancel()
+                _ = await ending.result
+            }
+        }
+    }
 }

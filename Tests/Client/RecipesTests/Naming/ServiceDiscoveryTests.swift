@@ -211,4 +211,19 @@ struct ServiceDiscoveryTests {
             """
         #expect(String(decoding: try expected.configurationBytes(), as: UTF8.self) == ours)
     }
+
+    @Test("Releasing an earlier registration leaves the node of a later one in the same session")
+    func registeredTwice() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let services = Services<String>(client, at: live.path)
+            let first = try await services.register(.init(service: "a", id: "b", address: "old"))
+            let second = try await services.register(.init(service: "a", id: "b", address: "new"))
+            let node = try await client.exists(second.path)
+            await first.release()
+            #expect(try await client.exists(second.path) == node)
+            await second.release()
+            #expect(try await client.exists(second.path) == nil)
+        }
+    }
 }

@@ -125,7 +125,8 @@ package enum BarrierTool: ToolCommand {
         case "meet":
             let barrier = CountBarrier(
                 client, at: path, count: request.count, breaks: request.breaks, identity: request.name)
-            let round = try await line.during({ try await barrier.pass(timeout: request.timeout) }) {
+            let round = try await line.during({ try await arrive { try await barrier.pass(timeout: request.timeout) } })
+            {
                 let (waiting, count) = try await barrier.waiting() ?? (0, 0)
                 return "waiting at \(path): \(waiting) of \(count) are there"
             }
@@ -142,13 +143,24 @@ package enum BarrierTool: ToolCommand {
         return ExitCode.success
     }
 
+    /// Waits for the other members, and says in the error if they may have counted this one.
+    private static func arrive<R>(_ wait: () async throws -> R) async throws -> R {
+        do {
+            return try await wait()
+        } catch let error as ZooKeeperError where error.mayHaveWritten {
+            let message = error.message + "; other members may have counted this one"
+            throw ZooKeeperError(error.code, path: error.path, message: message, underlying: error.underlying)
+                .afterWrite()
+        }
+    }
+
     private static func together(
         _ request: Request, _ client: ZooKeeperClient, _ line: WaitReporter, _ context: ToolContext
     ) async throws -> Int32 {
         let count = request.count ?? 1
         let barrier = DoubleBarrier(
             client, at: request.path, count: count, breaks: request.breaks, identity: request.name)
-        let member = try await line.during({ try await barrier.enter(timeout: request.timeout) }) {
+        let member = try await line.during({ try await arrive { try await barrier.enter(timeout: request.timeout) } }) {
             "waiting at \(request.path): \(try await barrier.members()) of \(count) are there"
         }
         let ending = try await Job.run(

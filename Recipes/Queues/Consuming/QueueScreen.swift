@@ -72,17 +72,21 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
         _ candidate: QueueCandidate, _ contents: [[UInt8]], because problem: any Error
     ) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
-            try await move(candidate, to: NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead), contents)
-            reportDeadLetter(candidate.name.text, because: problem)
+            let letter = NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead)
+            if try await move(candidate, to: letter, contents) {
+                reportDeadLetter(candidate.name.text, because: problem)
+            }
         } catch let error where error.code == .sequenceExhausted {
             reader.skip(candidate)
             report(problem, "the item \(candidate.name.text) is skipped, since the dead letters have no numbers left")
         }
     }
 
+    /// Returns `false` if another consumer has claimed the item.
+    @discardableResult
     private func move(
         _ candidate: QueueCandidate, to path: String, _ payloads: [[UInt8]]
-    ) async throws(ZooKeeperError) {
+    ) async throws(ZooKeeperError) -> Bool {
         let creates = payloads.map {
             WriteOperation.create(path, $0, mode: .persistentSequential, acl: settings.acl)
         }
@@ -93,8 +97,13 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
         } catch {
             // Ignore the error if the item has already been moved or taken, whether by this client or by another.
             guard nodes.isLost(candidate, to: error) else { throw error }
+            guard error.code == .noNode else {
+                reader.recordLoss(candidate)
+                return false
+            }
         }
         reader.recordWins([candidate])
+        return true
     }
 }
 

@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
@@ -28,6 +29,11 @@ package struct QueueNodes: Hashable, Sendable {
     package var takers: String { state + QueueStateChild.takers.suffix }
     package var putters: String { state + QueueStateChild.putters.suffix }
     package var dead: String { items + QueueMarks.deadSuffix }
+
+    /// Asks a Conclave server to list only `count` free items, which follow `skip` others.
+    func free(_ count: Int, after skip: Int = 0) -> ListingScope {
+        .free(count: count, skip: skip, claimsSuffix: QueueMarks.stateSuffix + QueueStateChild.claims.suffix)
+    }
 
     package func item(_ name: QueueItemName) -> String { NodePath.text(of: name.text, below: items) }
 

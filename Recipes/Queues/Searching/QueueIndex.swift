@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 
 /// The names of a queue's first items, in queue order.
@@ -5,11 +6,20 @@ struct QueueHead: Sendable {
     var names: [QueueItemName]
     /// Whether the queue has more items than `names` holds.
     var isTruncated = false
+    /// Whether the server has left out the claimed items. Another such listing is then cheap.
+    var isOnlyFree = false
 }
 
 extension QueueHead {
     init(_ children: [String], ordering: QueueOrdering) {
         self.init(names: children.compactMap { QueueItemName($0, ordering: ordering) }.sorted())
+    }
+
+    /// Parses the reply to a request for `count` free items, which other servers answer with all children.
+    init(_ children: Children, free count: Int) {
+        self.init(children.names, ordering: .arrival)
+        isOnlyFree = children.names.count < children.stat.numChildren
+        isTruncated = isOnlyFree && children.names.count == count
     }
 }
 

@@ -13,6 +13,8 @@ final class QueueReader: QueuePart {
         var search: SharedSearch?
         /// How many calls have asked the window for items.
         var draws = 0
+        /// How many items the calls in progress want.
+        var demand = 0
         let random: RuntimeRandom
     }
 
@@ -54,19 +56,22 @@ final class QueueReader: QueuePart {
         -> [QueueCandidate]
     {
         try await awaitConnection()
+        let wanted = min(count, QueueWindow.chunkLimit)
         let earlier = state.withLock { state in
             if state.incarnation?.isCurrent == false {
                 state.incarnation = nil
                 state.window.reset()
             }
             state.draws += 1
+            state.demand += wanted
             return state.window.searches
         }
+        defer { state.withLock { $0.demand -= wanted } }
         var snapshot = snapshot
         while true {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             guard candidates.isEmpty else { return candidates }
-            let (number, hasFound) = try await readAhead(upTo: count, claims: claims, snapshot.take())
+            let (number, hasFound) = try await readAhead(claims: claims, snapshot.take())
             // A search that began before this call may have missed items put since then, so it does not prove the
             // queue empty.
             guard hasFound || number <= earlier else { return [] }
@@ -78,7 +83,7 @@ final class QueueReader: QueuePart {
     ///
     /// - Returns: the serial number of the search, and whether it found a free item.
     private func readAhead(
-        upTo count: Int, claims: Bool, _ snapshot: QueueSnapshot?
+        claims: Bool, _ snapshot: QueueSnapshot?
     ) async throws(ZooKeeperError) -> (Int, Bool) {
         var seen: QueueSnapshot?
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
@@ -89,7 +94,7 @@ final class QueueReader: QueuePart {
             // needs a listing made after its own start.
             if snapshot?.draws == state.draws - 1 { seen = snapshot }
             var random = state.random
-            let search = state.window.search(for: count, using: &random)
+            let search = state.window.search(for: state.demand, using: &random)
             let shared = SharedSearch(number: state.window.searches)
             state.search = shared
             return (shared, search, state.incarnation == nil)
@@ -157,13 +162,16 @@ final class QueueReader: QueuePart {
                 let names = search.next(now: now)
                 if !names.isEmpty {
                     search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
-                    // An item with version 0 was never delivered, so it cannot have a claim.
-                    guard !knowsClaims, search.found.contains(where: { $0.version != 0 }) else { continue }
+                    // An item with version 0 was never delivered, so it cannot have a claim. An item that was listed as
+                    // free is simply tried, which fails if it has been claimed since.
+                    guard !knowsClaims, !search.isOnlyFree, search.found.contains(where: { $0.version != 0 }) else {
+                        continue
+                    }
                 } else {
                     if search.hasListedAll { break }
-                    search.list(try await listing.names(all: search.hasListed, with: client))
+                    try await list(into: &search)
                     knowsClaims = false
-                    guard claims, !search.names.isEmpty else { continue }
+                    guard claims, !search.isOnlyFree, search.names.count > search.size else { continue }
                 }
                 search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
                 knowsClaims = true
@@ -173,6 +181,17 @@ final class QueueReader: QueuePart {
             }
         }
         return search
+    }
+
+    private func list(into search: inout QueueSearch) async throws(ZooKeeperError) {
+        guard settings.ordering == .arrival else {
+            return search.list(try await listing.names(all: search.hasListed, with: client))
+        }
+        try await client.locals[HintDiscovery.self].run(before: nodes.items, client)
+        var pipeline = Pipeline(client)
+        let answer = pipeline.names(below: nodes.items, nodes.free(search.wanted.count, after: search.wanted.skip))
+        await pipeline.send()
+        if let children = try await answer.valueIfPresent() { search.list(wanted: children) } else { search.list([]) }
     }
 
     /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.

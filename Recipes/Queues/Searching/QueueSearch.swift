@@ -3,8 +3,8 @@ import ConclaveCore
 
 /// The state of a search for free items at the head of a queue: the names to read next, and the items found.
 ///
-/// The search begins with names cached from an earlier listing. If none of those items is free, the queue is listed
-/// once.
+/// The search begins with names cached from an earlier listing. If none of those items is free, the queue is listed.
+/// A Conclave server lists only a few free items of a FIFO queue, and other servers list all items.
 package struct QueueSearch: Sendable {
     /// The known names whose items have not been read yet, in queue order.
     package private(set) var names: [QueueItemName]
@@ -12,7 +12,11 @@ package struct QueueSearch: Sendable {
     package let size: Int
     /// How many items to skip at the head, so that concurrent consumers try different items. Only items of equal rank
     /// are skipped.
-    package let offset: Int
+    package private(set) var offset: Int
+    /// Which free items the next listing asks for.
+    var wanted = (count: 1, skip: 0)
+    /// Whether `names` come from a listing of free items; see ``QueueHead/isOnlyFree``.
+    var isOnlyFree = false
     /// The names of items that the search must not read.
     package let excluded: Set<NodeName>
     private let ordering: QueueOrdering
@@ -38,8 +42,16 @@ package struct QueueSearch: Sendable {
     package mutating func list(_ children: [String]) { list(QueueHead(children, ordering: ordering)) }
 
     mutating func list(_ head: QueueHead) {
-        (hasListed, hasListedAll) = (true, !head.isTruncated)
+        (hasListed, hasListedAll, isOnlyFree) = (true, !head.isTruncated, head.isOnlyFree)
         names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
+    }
+
+    /// Takes the reply to a request for the ``wanted`` items. If none of them is usable, the next request asks for more,
+    /// so that items which this client cannot get do not hide the rest.
+    mutating func list(wanted children: Children) {
+        list(QueueHead(children, free: wanted.count))
+        if isOnlyFree { offset = 0 }
+        wanted.count *= 4
     }
 
     /// Records an item that was read together with the listing, provided that it is at the head of the queue.
@@ -61,7 +73,7 @@ package struct QueueSearch: Sendable {
             case .priority: names.firstIndex { $0.rank != first.rank } ?? names.count
             case .due: names.firstIndex { $0.rank > now } ?? names.count
             }
-        let start = min(offset, max(0, equalCount - size))
+        let start = offset % max(1, equalCount - size + 1)
         let chunk = start..<min(start + size, equalCount)
         defer { names.removeSubrange(chunk) }
         return Array(names[chunk])

@@ -40,9 +40,11 @@ struct QueueWaiter: QueuePart {
         while true {
             do throws(ZooKeeperError) {
                 let draws = reader.draws
-                let isLong = listing.isLong
-                let look = isLong ? try await watchLongQueue(attempt) : try await watchQueue(predicted, attempt)
-                let ignored = reader.ignored
+                let (isLong, ignored) = (listing.isLong, reader.ignored)
+                let look =
+                    isLong
+                    ? try await watchLongQueue(attempt)
+                    : try await watchQueue(predicted, all: !ignored.isEmpty, attempt)
                 var free = look.items
                 free.names.removeAll { look.claimed.contains($0.text) }
                 let useful = ignored.isEmpty ? free.names : free.names.filter { !ignored.contains($0.text) }
@@ -74,12 +76,19 @@ struct QueueWaiter: QueuePart {
 
     /// Lists and watches the items and the claims in one round trip.
     ///
-    /// - Parameter predicted: the predicted name of a new item, whose data is read in the same round trip.
-    private func watchQueue(_ predicted: String?, _ attempt: Attempt) async throws(ZooKeeperError) -> WatchedQueue {
+    /// - Parameters:
+    ///   - predicted: the predicted name of a new item, whose data is read in the same round trip.
+    ///   - all: whether a short listing of the first free items would not be enough.
+    private func watchQueue(_ predicted: String?, all: Bool, _ attempt: Attempt) async throws(ZooKeeperError)
+        -> WatchedQueue
+    {
+        let few = QueueWindow.chunkLimit
+        var isShort = settings.ordering == .arrival && !all
         while true {
             var pipeline = Pipeline(client)
-            let items = pipeline.watchNames(below: nodes.items)
-            let claims = pipeline.watchNames(below: nodes.claims)
+            // The claims come first, so that the watch covers the release of every item that a short listing omits.
+            let claims = pipeline.watchNames(below: nodes.claims, isShort ? .newest(Int32(few)) : nil)
+            let items = pipeline.watchNames(below: nodes.items, isShort ? nodes.free(few) : nil)
             let first = predicted.map { ($0, pipeline.data(at: NodePath.text(of: $0, below: nodes.items))) }
             await pipeline.send()
             guard let (children, change) = try await items.valueIfPresent() else {
@@ -89,8 +98,16 @@ struct QueueWaiter: QueuePart {
                 continue
             }
             attempt.arm(change, .children)
-            var look = WatchedQueue(
-                items: listing.listed(children.names, with: client), claimed: try await claimed(claims, attempt))
+            let head = isShort ? QueueHead(children, free: few) : listing.listed(children.names, with: client)
+            let listed = try await claims.valueIfPresent()
+            // An earlier release shortens only the list of claims, and a missing node cannot be watched.
+            let hasAllClaims = listed.map { $0.children.names.count == $0.children.stat.numChildren } ?? true
+            if isShort, head.isOnlyFree ? head.names.isEmpty && (listed == nil || head.isTruncated) : !hasAllClaims {
+                isShort = false
+                continue
+            }
+            if head.isOnlyFree, let listed { attempt.arm(listed.change, .children) }
+            var look = WatchedQueue(items: head, claimed: head.isOnlyFree ? [] : claimed(listed, attempt))
             // This read is speculative. If it fails, the search reads the item again and handles the error.
             if let (name, answer) = first, let node = try? await answer.value() { look.first = (name, node) }
             if settings.ordering == .arrival, let prefix = settings.layout.prefix(for: .atTheEnd) {
@@ -106,15 +123,15 @@ struct QueueWaiter: QueuePart {
         await pipeline.send()
         let items = try await listing.names(all: false, with: client)
         listing.whenChanged(attempt.waker)
-        return WatchedQueue(items: items, claimed: try await claimed(claims, attempt))
+        return WatchedQueue(items: items, claimed: claimed(try await claims.valueIfPresent(), attempt))
     }
 
     /// Returns the names of the claimed items. Keeps the watch only if there are claims, since only the release of a
     /// claim can free an item.
     private func claimed(
-        _ answer: Pending<(children: Children, change: Watch)>, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> Set<NodeName> {
-        guard let (children, change) = try await answer.valueIfPresent() else { return [] }
+        _ answer: (children: Children, change: Watch)?, _ attempt: Attempt
+    ) -> Set<NodeName> {
+        guard let (children, change) = answer else { return [] }
         if !children.names.isEmpty { attempt.arm(change, .children) }
         return Set(names: children.names)
     }

@@ -3,7 +3,7 @@ import ConclaveCore
 /// One client's read-ahead cache for the head of a queue: the names that it has listed and the items that it has read.
 ///
 /// The window decides how many items to read ahead, and how far from the head to start. A lone consumer starts at the
-/// head, which gives FIFO order. Every lost race doubles the range from which the next start is picked at random, so
+/// head, which gives FIFO order. Every lost race widens the range from which the next start is picked at random, so
 /// that many consumers spread out instead of competing for the same item. Wins narrow the range again.
 package struct QueueWindow: Sendable {
     package static var spreadLimit: Int { RecipeLimits.spread.value }
@@ -19,6 +19,8 @@ package struct QueueWindow: Sendable {
 
     private let ordering: QueueOrdering
     private var names: [QueueItemName] = []
+    /// Whether listings show only free items, so that asking again is cheaper than trying stale names.
+    private var listsOnlyFree = false
     private var candidates: ArraySlice<QueueCandidate> = []
     /// The items that `draw` has returned and whose take or claim has no outcome yet.
     private var inFlight: Set<NodeName> = []
@@ -60,11 +62,17 @@ package struct QueueWindow: Sendable {
         searches += 1
         // In a priority queue, only a fresh listing shows which item comes first.
         let isFresh = ordering == .priority
-        return QueueSearch(
-            names: isFresh ? [] : names.filter { !inFlight.contains($0.text) },
+        var search = QueueSearch(
+            names: isFresh || listsOnlyFree && spread > 1 ? [] : names.filter { !inFlight.contains($0.text) },
             size: isFresh ? 1 : size(for: count),
             offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random), excluded: inFlight,
             ordering: ordering)
+        // A listing of free items always counts from the present head, where an item would linger if every start were
+        // equally likely. With the square, an item is rarely overtaken by more items than the range holds.
+        let skip = search.offset * search.offset / spread * 7 / 8
+        search.wanted = (spread == 1 ? max(search.size, 8 * chunk) : search.size, skip)
+        search.isOnlyFree = listsOnlyFree
+        return search
     }
 
     /// Returns how many items to read at a time. Until the size of the items is known, nothing is read ahead.
@@ -76,7 +84,7 @@ package struct QueueWindow: Sendable {
 
     /// Stores the names and items that a search has found.
     package mutating func learn(_ search: QueueSearch) {
-        origin = searches
+        (origin, listsOnlyFree) = (searches, search.isOnlyFree)
         names = ordering == .priority ? [] : search.names
         if search.hasListed { names = Array(names.prefix(Self.nameLimit(of: names.count))) }
         candidates = search.found.filter { !inFlight.contains($0.name.text) }[...]
@@ -101,8 +109,8 @@ package struct QueueWindow: Sendable {
     package mutating func recordLoss(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins = 0
-        spread = min(Self.spreadLimit, spread * 2)
-        chunk = max(2, chunk / 2)
+        spread = min(Self.spreadLimit, spread * (listsOnlyFree ? 8 : 2))
+        chunk = max(listsOnlyFree ? 1 : 2, chunk / 2)
         candidates = []
     }
 

@@ -122,4 +122,41 @@ struct ChildListTests {
         let more = try server.perform(.multiRead([read, read, read, read]), on: client)
         #expect(more.header.error == .marshallingError)
     }
+
+    @Test("A listing of free items matches a model, while items and claims come and go in any order")
+    func freeItems() throws {
+        var server = MachineHarness(ServerOptions().withoutTurnBudget)
+        let client = try server.connect().id
+        var random = SeededRandom(seed: 12)
+        for path: NodePath in ["/q", "/q/_pin", "/q-claims"] { _ = try server.perform(.create(path), on: client) }
+        var (present, written): (Set<String>, Set<String>) = ([], [])
+        let names = (10..<70).map { "\($0 % 3)-00000000\($0)" }
+        func listing(_ count: Int, _ skip: Int) throws -> [String] {
+            let hint = ListingHint.free(count: Int32(count), skip: Int32(skip), claimsSuffix: Array("-claims".utf8))
+            let reply = try server.perform(.getChildren2(path: "/q", watch: false, hint: hint), on: client)
+            guard case .children(let found, _) = reply.body else { throw MachineHarness.HarnessError.noReply }
+            return found
+        }
+        for _ in 0..<1_000 {
+            let path = (Bool.random(using: &random) ? "/q/" : "/q-claims/") + names[Int(random.next() % 60)]
+            if present.insert(path).inserted {
+                _ = try server.perform(.create(NodePath(path)), on: client)
+            } else if written.insert(path).inserted {
+                _ = try server.perform(.setData(path: NodePath(path), data: [], version: -1), on: client)
+            } else {
+                _ = (present.remove(path), written.remove(path))
+                _ = try server.perform(.delete(path: NodePath(path), version: -1), on: client)
+            }
+            guard random.next() % 3 == 0 else { continue }
+            let free = names.filter {
+                present.contains("/q/" + $0) && !(written.contains("/q/" + $0) && present.contains("/q-claims/" + $0))
+            }
+            let (count, skip) = (Int(1 + random.next() % 30), Int(random.next() % 30))
+            #expect(
+                try listing(count, skip) == Array(free.dropFirst(skip % max(1, free.count - count + 1)).prefix(count)))
+        }
+        // A client that may not read the claims learns nothing about them.
+        _ = try server.perform(.setACL(path: "/q-claims", acl: [ACL(.write, for: .anyone)], version: -1), on: client)
+        #expect(try listing(1, 0).count == 1 + present.count { $0.hasPrefix("/q/") })
+    }
 }

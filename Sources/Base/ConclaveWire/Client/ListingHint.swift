@@ -1,11 +1,12 @@
 import ConclaveCore
 
-/// An extension of `getChildren2` that lets a server omit children which a lock's contender does not need, so that
-/// joining a long queue costs no more than joining a short one.
+/// An extension of `getChildren2` that lets a server omit children which a lock's contender or a queue's consumer
+/// does not need, so that a long queue costs no more than a short one.
 ///
 /// ```
 /// path | watch | int 0x4E455753 ("NEWS") | int count
 /// path | watch | int 0x4E4F5244 ("NORD") | buffer prefix
+/// path | watch | int 0x46524545 ("FREE") | int count | int skip | buffer suffix
 /// ```
 ///
 /// The client can detect omissions from `numChildren` in the reply. A server that does not know a hint ignores its
@@ -16,9 +17,16 @@ package enum ListingHint: Hashable, Sendable {
     /// The reply omits the readers of a read/write lock, except for the newest reader whose name begins with the
     /// prefix. An empty prefix keeps no reader.
     case withoutReaders(keeping: [UInt8])
+    /// The reply lists `count` free items in the order of their numbers, or all if there are fewer. It begins after
+    /// `skip` free items, modulo the number of places at which it could begin.
+    ///
+    /// An item is a child whose name ends in ten digits. It is free unless it has been written and has a namesake below
+    /// the path with `claimsSuffix` appended.
+    case free(count: Int32, skip: Int32, claimsSuffix: [UInt8])
 
     private static let newestMark: Int32 = 0x4E45_5753
     private static let withoutReadersMark: Int32 = 0x4E4F_5244
+    private static let freeMark: Int32 = 0x4652_4545
     /// The texts that precede the sequence number in a reader's name. The first is Curator's, and the second kazoo's.
     private static let readerMarks = [Array("__READ__".utf8), Array("__rlock__".utf8)]
 
@@ -37,6 +45,9 @@ package enum ListingHint: Hashable, Sendable {
         case .withoutReaders(let prefix):
             writer.writeInt32(Self.withoutReadersMark)
             writer.writeBuffer(prefix[...])
+        case .free(let count, let skip, let suffix):
+            for number in [Self.freeMark, count, skip] { writer.writeInt32(number) }
+            writer.writeBuffer(suffix[...])
         }
     }
 
@@ -54,6 +65,11 @@ package enum ListingHint: Hashable, Sendable {
         case withoutReadersMark:
             guard let prefix = try? rest.readBuffer() else { return nil }
             hint = .withoutReaders(keeping: prefix)
+        case freeMark:
+            guard let count = try? rest.readInt32(), count > 0, let skip = try? rest.readInt32(), skip >= 0,
+                let suffix = try? rest.readBuffer()
+            else { return nil }
+            hint = .free(count: count, skip: skip, claimsSuffix: suffix)
         default: return nil
         }
         guard rest.remaining == 0 else { return nil }

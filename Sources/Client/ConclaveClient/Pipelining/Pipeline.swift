@@ -96,12 +96,16 @@ package struct Pipeline {
     ///   can detect from `numChildren`. The hint is not sent to other servers, because not all of them ignore extra
     ///   bytes after a request.
     package mutating func names(below path: String, _ scope: ListingScope? = nil) -> Pending<Children> {
-        let hint = scope != nil && driver.state.withLock { $0.machine.confirmsPings } ? scope?.hint : nil
+        let hint = hint(for: scope)
         return add("getChildren", path) { driver, outcome throws(ZooKeeperError) in
             try driver.unsortedChildren(outcome, path)
         } request: { driver throws(ZooKeeperError) in
             .getChildren2(path: try driver.fullPath(path, for: "getChildren"), watch: false, hint: hint)
         }
+    }
+
+    private func hint(for scope: ListingScope?) -> ListingHint? {
+        scope != nil && driver.state.withLock { $0.machine.confirmsPings } ? scope?.hint : nil
     }
 
     // MARK: - Reads with a watch
@@ -119,8 +123,11 @@ package struct Pipeline {
     }
 
     /// Lists a node's children unsorted, and sets a one-shot watch on them.
-    package mutating func watchNames(below path: String) -> Pending<(children: Children, change: Watch)> {
-        watch(.children, "getChildren", path, { .getChildren2(path: $0, watch: true) }) {
+    package mutating func watchNames(below path: String, _ scope: ListingScope? = nil) -> Pending<
+        (children: Children, change: Watch)
+    > {
+        let hint = hint(for: scope)
+        return watch(.children, "getChildren", path, { .getChildren2(path: $0, watch: true, hint: hint) }) {
             driver, outcome, watch throws(ZooKeeperError) in (try driver.unsortedChildren(outcome, path), watch)
         }
     }
@@ -195,17 +202,21 @@ package struct Pipeline {
     }
 }
 
-/// The part of a lock's children that a listing must contain. The recipes use this type, because they do not import
+/// The part of a node's children that a listing must contain. The recipes use this type, because they do not import
 /// the wire format.
 package enum ListingScope {
     case newest(Int32)
     /// All children that are not readers, and the reader whose name begins with this text.
     case withoutReaders(keeping: String)
+    /// Free items at the head of a queue; see `ListingHint.free`.
+    case free(count: Int, skip: Int, claimsSuffix: String)
 
     fileprivate var hint: ListingHint {
         switch self {
         case .newest(let count): .newest(count)
         case .withoutReaders(let prefix): .withoutReaders(keeping: Array(prefix.utf8))
+        case .free(let count, let skip, let suffix):
+            .free(count: Int32(clamping: count), skip: Int32(clamping: skip), claimsSuffix: Array(suffix.utf8))
         }
     }
 }

@@ -11,6 +11,7 @@ struct ReadProcessor: Sendable {
     private let options: ServerOptions
     private var childLists: ChildListCache
     private var nonReaders = NonReaderIndex()
+    private var freeItems = FreeItemIndex()
     private var notifications = WatchNotifications()
 
     init(_ options: ServerOptions) {
@@ -22,6 +23,7 @@ struct ReadProcessor: Sendable {
     mutating func forgetTree() {
         childLists = ChildListCache(limitBytes: options.childListCacheBytes)
         nonReaders = NonReaderIndex()
+        freeItems = FreeItemIndex()
     }
 
     mutating func read(_ request: Request, _ body: ByteReader, in tree: DataTree, _ connections: inout ConnectionTable)
@@ -90,7 +92,10 @@ struct ReadProcessor: Sendable {
         if operation == .getData {
             tree.writeData(of: node, into: &connections[output: request])
         } else if operation == .getChildren2, let hint = ListingHint.read(from: &rest) {
-            let visited = write(childrenOf: node, hint, in: tree, into: &connections[output: request])
+            let identities = connections[request.slot].credentials.identities
+            let visited = write(
+                childrenOf: node, at: body.bytes[asked.path], hint, for: identities, in: tree,
+                into: &connections[output: request])
             connections.budget.spend(visited * TurnBudget.child / 4)
         } else if operation != .exists {
             childLists.write(childrenOf: node, in: tree, into: &connections[output: request])
@@ -101,7 +106,8 @@ struct ReadProcessor: Sendable {
 
     /// Writes the names that a hint asks for, and returns how many children were visited to find them.
     private mutating func write(
-        childrenOf node: NodeIndex, _ hint: ListingHint, in tree: DataTree, into output: inout ByteWriter
+        childrenOf node: NodeIndex, at path: ArraySlice<UInt8>, _ hint: ListingHint, for identities: [Identity],
+        in tree: DataTree, into output: inout ByteWriter
     ) -> Int {
         switch hint {
         case .newest(let count):
@@ -109,6 +115,14 @@ struct ReadProcessor: Sendable {
             return tree.childCount(of: node)
         case .withoutReaders(let prefix):
             return nonReaders.write(childrenOf: node, keeping: prefix, in: tree, into: &output)
+        case .free(let count, let skip, let suffix):
+            let claims = NodePath(utf8: Array(path) + suffix)
+            // The omissions would reveal the names of the claims.
+            if let folder = tree.find(claims), !allows(.read, folder, tree, identities) {
+                childLists.write(childrenOf: node, in: tree, into: &output)
+                return 0
+            }
+            return freeItems.write(Int(count), after: Int(skip), of: node, claims: claims, in: tree, into: &output)
         }
     }
 

@@ -7,17 +7,11 @@ import ConclaveWire
 /// has seen. A later child has a higher zxid and is appended to its siblings, so the next listing examines only the end
 /// of the list. Writes to the tree need not update the index, but it must be discarded when the tree is replaced.
 package struct NonReaderIndex: Sendable {
-    /// Identifies a node, even after its slot has been reused.
-    private struct Identity: Equatable, Sendable {
-        let slot: UInt32
-        let czxid: Int64
-    }
-
     private struct Entry: Sendable {
-        let parent: Identity
+        let parent: NodeIdentity
         /// The highest creation zxid among the children that have been examined.
         var newest = Int64.min
-        var nonReaders: [Identity] = []
+        var nonReaders: [NodeIdentity] = []
     }
 
     private static let placeCount: UInt32 = 256
@@ -36,10 +30,10 @@ package struct NonReaderIndex: Sendable {
     package mutating func write(
         childrenOf node: NodeIndex, keeping prefix: [UInt8], in tree: DataTree, into writer: inout ByteWriter
     ) -> Int {
-        let parent = Identity(slot: node.rawValue, czxid: tree.nodes[node.rawValue].czxid)
+        let parent = NodeIdentity(node.rawValue, in: tree)
         let (place, count) = (parent.slot % Self.placeCount, tree.childCount(of: node))
         var entry = places[place].flatMap { $0.parent == parent ? $0 : nil } ?? Entry(parent: parent)
-        entry.nonReaders.removeAll { !Self.exists($0, below: parent, in: tree) }
+        entry.nonReaders.removeAll { !$0.exists(below: parent.slot, in: tree) }
         let examined = entry.newest
         var (child, visited) = (tree.firstChild(of: parent.slot), 0)
         var kept: UInt32?
@@ -53,16 +47,12 @@ package struct NonReaderIndex: Sendable {
             if isSearching, name.starts(with: prefix), ListingHint.isReader(name) { kept = child }
             guard czxid > examined else { continue }
             entry.newest = max(entry.newest, czxid)
-            if !ListingHint.isReader(name) { entry.nonReaders.append(Identity(slot: child, czxid: czxid)) }
+            if !ListingHint.isReader(name) { entry.nonReaders.append(NodeIdentity(child, in: tree)) }
         }
         if count >= Self.fewestChildren, entry.nonReaders.count <= Self.mostNonReaders { places[place] = entry }
         writer.writeInt32(Int32(entry.nonReaders.count + (kept == nil ? 0 : 1)))
         for child in entry.nonReaders { writer.writeBuffer(tree.nameSlice(of: child.slot)) }
         if let kept { writer.writeBuffer(tree.nameSlice(of: kept)) }
         return visited
-    }
-
-    private static func exists(_ child: Identity, below parent: Identity, in tree: DataTree) -> Bool {
-        tree.nodes[child.slot].parent == parent.slot && tree.nodes[child.slot].czxid == child.czxid
     }
 }

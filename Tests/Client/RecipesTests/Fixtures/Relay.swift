@@ -12,6 +12,7 @@ final class Relay: Sendable {
         var losesNextAnswer = false
         var isStopped = false
         var answerBytes = 0
+        var requestBytes = 0
         var holdsAnswers = false
         var admits: (@Sendable () -> Bool)?
     }
@@ -37,6 +38,9 @@ final class Relay: Sendable {
     }
 
     var connectString: String { state.withLock { $0.listener?.connectString ?? "" } }
+
+    /// How much the clients have sent so far.
+    var requestBytes: Int { state.withLock { $0.requestBytes } }
 
     /// How much the servers have sent so far.
     var answerBytes: Int { state.withLock { $0.answerBytes } }
@@ -77,6 +81,7 @@ final class Relay: Sendable {
         let decoder = Shared(FrameDecoder(maximumBytes: 1 << 30))
         client.receive { [self] bytes in
             guard let bytes else { return cut() }
+            state.withLock { $0.requestBytes += bytes.count }
             if let refuser { return server.send(refuser.toServer(bytes)) }
             server.send(
                 Refuser.pass(decoder.change { Refuser.frames(&$0, bytes) }) { frame in

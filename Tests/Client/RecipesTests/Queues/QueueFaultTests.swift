@@ -236,7 +236,7 @@ struct QueueFaultTests {
             let entries = try await observer.list()
             #expect(entries.map(\.consumer) == [nil, nil])
             // It had been got: a taken item comes back as a new one, a claimed one stays where it is.
-            #expect(entries.map(\.deliveries) == (operation == .take ? [0, 0] : [1, 0]))
+            #expect(entries.map(\.deliveries) == [0, 0])
             #expect(entries.last?.name == (operation == .take ? "qn-0000000002" : "qn-0000000001"))
         }
     }

@@ -31,7 +31,7 @@ struct RecipeLoad {
 
         \(HelpText.options(of: specification))
         Names:
-        \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 21, withPad: " ", startingAt: 0))\($0.text)" }
+        \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 28, withPad: " ", startingAt: 0))\($0.text)" }
             .joined(separator: "\n"))
 
         The name soak is the client of Benchmarks/soak, which sends it commands on standard input. Its recipes are:

@@ -19,6 +19,8 @@ import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.locks.InterProcessReadWriteLock;
+import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreV2;
+import org.apache.curator.framework.recipes.locks.Lease;
 import org.apache.curator.framework.recipes.queue.DistributedQueue;
 import org.apache.curator.framework.recipes.queue.QueueBuilder;
 import org.apache.curator.framework.recipes.queue.QueueConsumer;
@@ -80,6 +82,8 @@ public final class CuratorLoad {
         else if (name.equals("queue-put")) queuePut(name, 1);
         else if (name.equals("queue-put-64")) queuePut(name, 64);
         else if (name.equals("queue-take")) queueTake(name);
+        else if (name.startsWith("fleet-")) fleet(name, numbers(name));
+        else if (name.startsWith("leases-")) leases(name, numbers(name));
         else if (name.equals("ids")) ids(name, 1);
         else if (name.equals("ids-64")) ids(name, 64);
         else if (name.equals("counter")) counter(name, 1);
@@ -314,6 +318,58 @@ public final class CuratorLoad {
         @Override public byte[] serialize(byte[] item) { return item; }
         @Override public byte[] deserialize(byte[] item) { return item; }
     };
+
+    /** The clients, their tasks, the milliseconds of a job, and the backlog or the limit. */
+    private static int[] numbers(String name) {
+        return Arrays.stream(name.split("-")).skip(1).mapToInt(Integer::parseInt).toArray();
+    }
+
+    private static void fleet(String name, int[] shape) throws Exception {
+        drain(folder + "/warm-up", shape, 2_000, 3);
+        tell(name, drain(folder + "/queue", shape, shape[3], 15), "/s");
+    }
+
+    /** The lock path makes Curator deliver at least once, as {@code consume} does. */
+    private static double drain(String path, int[] shape, int backlog, int patienceSeconds) throws Exception {
+        List<CuratorFramework> clients = clients(shape[0]);
+        DistributedQueue<byte[]> filling = QueueBuilder.builder(clients.get(0), null, bytes, path).buildQueue();
+        filling.start();
+        for (int i = 0; i < backlog; i++) filling.put(new byte[100]);
+        filling.flushPuts(60, TimeUnit.SECONDS);
+        CountDownLatch left = new CountDownLatch(backlog);
+        QueueConsumer<byte[]> worker = new QueueConsumer<>() {
+            @Override public void consumeMessage(byte[] item) throws Exception {
+                Thread.sleep(shape[2]);
+                left.countDown();
+            }
+            @Override public void stateChanged(CuratorFramework client, ConnectionState state) { }
+        };
+        List<ExecutorService> pools = new ArrayList<>();
+        long begin = System.nanoTime();
+        for (CuratorFramework client : clients) {
+            ExecutorService pool = Executors.newFixedThreadPool(shape[1]);
+            pools.add(pool);
+            QueueBuilder.builder(client, worker, bytes, path).lockPath(path + "-locks").executor(pool).buildQueue().start();
+        }
+        left.await(patienceSeconds, TimeUnit.SECONDS);
+        double rate = (backlog - left.getCount()) / ((System.nanoTime() - begin) / 1e9);
+        pools.forEach(ExecutorService::shutdownNow);
+        closeAll();
+        return rate;
+    }
+
+    private static void leases(String name, int[] shape) throws Exception {
+        List<Step> steps = new ArrayList<>();
+        for (CuratorFramework client : clients(shape[0])) {
+            for (int task = 0; task < shape[1]; task++) {
+                InterProcessSemaphoreV2 semaphore = new InterProcessSemaphoreV2(client, folder + "/leases", shape[3]);
+                steps.add(() -> {
+                    try (Lease lease = semaphore.acquire()) { Thread.sleep(shape[2]); }
+                });
+            }
+        }
+        tell(name, rate(steps), "/s");
+    }
 
     private static void queuePut(String name, int threads) throws Exception {
         CuratorFramework client = client();

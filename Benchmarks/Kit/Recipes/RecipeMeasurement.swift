@@ -13,6 +13,8 @@ package struct RecipeFigure: Encodable, Sendable {
         case roundTrips = "trips"
         /// Less is better.
         case bytes = "B"
+        /// Less is better.
+        case requests = "req"
     }
 
     package let value: Double
@@ -37,7 +39,7 @@ package struct RecipeMeasurement: Sendable {
 
     /// All measurements, including those that take long, leave many nodes behind or need a relay.
     package static let all: [RecipeMeasurement] = [
-        suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], roundTrips, bytes,
+        suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], fleets, roundTrips, bytes,
         ArrivingRecipe.allCases.map(\.capacity), ArrivingRecipe.allCases.map(\.arrivals),
     ].flatMap(\.self)
 
@@ -68,11 +70,13 @@ package struct RecipeEnvironment: Sendable {
 
     /// Runs the body with `count` sessions, and closes them afterwards.
     func withClients<R: Sendable>(
-        _ count: Int, _ body: @Sendable ([ZooKeeperClient]) async throws -> R
+        _ count: Int, instruments: (any ClientInstruments)? = nil,
+        _ body: @Sendable ([ZooKeeperClient]) async throws -> R
     ) async throws -> R {
         ProcessStatistics.raiseDescriptorLimit()
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .seconds(30)
+        options.instruments = instruments
         var clients: [ZooKeeperClient] = []
         for _ in 0..<count { clients.append(try await ZooKeeperClient.connect(to: servers, options: options)) }
         let result: R

@@ -44,7 +44,7 @@ final class TreeDecoder: Decoder {
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-        guard tree.members != nil else { throw mismatch(expectedType ?? [String: Any].self) }
+        guard tree.members != nil else { throw mismatch(expectedType ?? Key.self) }
         // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
         let isFixed = Key(stringValue: "\u{0}") == nil
         (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || isFixed)

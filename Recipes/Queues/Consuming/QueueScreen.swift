@@ -82,7 +82,7 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
         }
     }
 
-    /// Returns `false` if another consumer has claimed the item.
+    /// Returns `false` if another consumer got the item first.
     @discardableResult
     private func move(
         _ candidate: QueueCandidate, to path: String, _ payloads: [[UInt8]]
@@ -97,7 +97,7 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
         } catch {
             // Ignore the error if the item has already been moved or taken, whether by this client or by another.
             guard nodes.isLost(candidate, to: error) else { throw error }
-            guard error.code == .noNode else {
+            guard error.code == .noNode, error.mayHaveWritten else {
                 reader.recordLoss(candidate)
                 return false
             }

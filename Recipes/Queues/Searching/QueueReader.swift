@@ -171,7 +171,7 @@ final class QueueReader: QueuePart {
                     if search.hasListedAll { break }
                     try await list(into: &search)
                     knowsClaims = false
-                    guard claims, !search.isOnlyFree, search.names.count > search.size else { continue }
+                    guard claims, !search.isOnlyFree, !search.names.isEmpty else { continue }
                 }
                 search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
                 knowsClaims = true

@@ -100,9 +100,13 @@ struct QueueWaiter: QueuePart {
             attempt.arm(change, .children)
             let head = isShort ? QueueHead(children, free: few) : listing.listed(children.names, with: client)
             let listed = try await claims.valueIfPresent()
-            // An earlier release shortens only the list of claims, and a missing node cannot be watched.
-            let hasAllClaims = listed.map { $0.children.names.count == $0.children.stat.numChildren } ?? true
-            if isShort, head.isOnlyFree ? head.names.isEmpty && (listed == nil || head.isTruncated) : !hasAllClaims {
+            // A server of an earlier release shortens only the list of claims, which is then needed in full.
+            let lacksClaims =
+                !head.isOnlyFree && listed.map { $0.children.names.count < $0.children.stat.numChildren } == true
+            // A short listing without items justifies waiting only if the claims are watched, and if no foreign
+            // children have crowded out the items.
+            let mayHideItems = head.isOnlyFree && head.names.isEmpty && (listed == nil || head.isTruncated)
+            if isShort, lacksClaims || mayHideItems {
                 isShort = false
                 continue
             }

@@ -30,6 +30,7 @@ package struct QueueWindow: Sendable {
     private var unusable: Set<NodeName> = []
     private var chunk = 4
     private var wins = 0
+    private var winsToNarrow = 8
     /// The size of the largest item in the last read; `nil` before the first read.
     private var itemBytes: Int?
     package private(set) var spread = 1
@@ -68,9 +69,13 @@ package struct QueueWindow: Sendable {
             offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random), excluded: inFlight,
             ordering: ordering)
         // A listing of free items always counts from the present head, where an item would linger if every start were
-        // equally likely. With the square, an item is rarely overtaken by more items than the range holds.
-        let skip = search.offset * search.offset / spread * 7 / 8
+        // equally likely. Squaring the offset favours early starts, and the last quarter of the range is left as a
+        // margin, so that an item is rarely overtaken by more items than the range holds.
+        let skip = search.offset * search.offset / spread * 3 / 4
+        // A lone consumer's names do not go stale, so it lists enough for several reads.
         search.wanted = (spread == 1 ? max(search.size, 8 * chunk) : search.size, skip)
+        // Items that are read together are won or lost together, and so they count as one race.
+        winsToNarrow = listsOnlyFree && spread > 1 ? 8 * min(count, search.size) : 8
         search.isOnlyFree = listsOnlyFree
         return search
     }
@@ -99,7 +104,8 @@ package struct QueueWindow: Sendable {
     package mutating func recordWin(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins += 1
-        guard wins.isMultiple(of: 8) else { return }
+        guard wins >= winsToNarrow else { return }
+        wins = 0
         spread = max(1, spread / 2)
         chunk = min(Self.chunkLimit, chunk * 2)
     }
@@ -109,6 +115,7 @@ package struct QueueWindow: Sendable {
     package mutating func recordLoss(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins = 0
+        // Clients that list free items all return to the same head, so they must spread out sooner.
         spread = min(Self.spreadLimit, spread * (listsOnlyFree ? 8 : 2))
         chunk = max(listsOnlyFree ? 1 : 2, chunk / 2)
         candidates = []

@@ -201,14 +201,7 @@ final class QueueTransactions: QueuePart {
         _ candidates: [QueueCandidate], _ creates: [WriteOperation]
     ) async throws(ZooKeeperError) {
         let operations = candidates.flatMap { nodes.removal(of: $0, acl: settings.acl) } + creates
-        while true {
-            do throws(ZooKeeperError) {
-                _ = try await perform(operations, on: candidates)
-                return
-            } catch {
-                try await recover(from: error)
-            }
-        }
+        try await makeAttempt().repeating { () throws(ZooKeeperError) in try await perform(operations, on: candidates) }
     }
 }
 

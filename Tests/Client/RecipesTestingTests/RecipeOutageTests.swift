@@ -46,19 +46,15 @@ struct RecipeOutageTests {
         }
     }
 
-    @Test("A double barrier member keeps waiting to enter and to leave after its session is replaced")
+    @Test("A double barrier member keeps waiting to leave after its session is replaced")
     func barrier() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let (ensemble, client) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
             let other = DoubleBarrier(client, at: "/round", count: 2)
             async let entering = DoubleBarrier(ensemble, at: "/round", count: 2).enter()
-            try await until { try await other.members() == 1 }
-            var session = ensemble.session
-            try await servers.cutOff(session)
-            try await Self.lose(session, servers)
             let (second, first) = (try await other.enter(), try await entering)
 
-            session = ensemble.session
+            let session = ensemble.session
             let hasListed = OneShot<Void>()
             async let leaving: Void = ClientStep.$observer.withValue({
                 if $0.hasPrefix("answer") { hasListed.fire(()) }

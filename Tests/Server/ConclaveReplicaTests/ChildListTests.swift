@@ -149,7 +149,7 @@ struct ChildListTests {
             }
             guard random.next() % 3 == 0 else { continue }
             let free = names.filter {
-                present.contains("/q/" + $0) && !(written.contains("/q/" + $0) && present.contains("/q-claims/" + $0))
+                present.contains("/q/" + $0) && !present.contains("/q-claims/" + $0)
             }
             let (count, skip) = (Int(1 + random.next() % 30), Int(random.next() % 30))
             #expect(

@@ -20,7 +20,7 @@ package enum ListingHint: Hashable, Sendable {
     /// The reply lists `count` free items in the order of their numbers, or all if there are fewer. It begins after
     /// `skip` free items, modulo the number of places at which it could begin.
     ///
-    /// An item is a child whose name ends in ten digits. It is free unless it has been written and has a namesake below
+    /// An item is a child whose name ends in ten digits. It is free unless it has a namesake below
     /// the path with `claimsSuffix` appended.
     case free(count: Int32, skip: Int32, claimsSuffix: [UInt8])
 

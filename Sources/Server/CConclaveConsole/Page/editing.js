@@ -19,7 +19,7 @@ const resemblesJSON = source => /^\s*[[{]/.test(source);
 // Settings may have comments and trailing commas. Blanks take their place, so that errors name the right position.
 function strictJSON(source) {
   const blank = token => token[0] === '"' ? token : token.replace(/[^\n]/g, ' ');
-  return source.replace(/"(?:[^"\\]|\\.)*"?|\/\/.*|\/\*[^]*?\*\//g, blank).replace(/"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/g, blank);
+  return source.replace(/"(?:[^"\\]|\\.)*"?|\/\/.*|\/\*[\s\S]*?\*\//g, blank).replace(/"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/g, blank);
 }
 
 // The reason why a setting that was JSON, or looks like it, cannot be read; null if there is none.

@@ -70,7 +70,6 @@ package struct FreeItemIndex: Sendable {
         -> NodeIdentity?
     {
         if let claim = item.claim, claim.exists(below: folder, in: tree) { return claim }
-        guard tree.storedStat(of: NodeIndex(rawValue: item.node.slot)).version != 0 else { return nil }
         return tree.find(path.appending(tree.nameSlice(of: item.node.slot))).map { NodeIdentity($0.rawValue, in: tree) }
     }
 

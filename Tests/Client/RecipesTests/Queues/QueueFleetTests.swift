@@ -93,4 +93,26 @@ struct QueueFleetTests {
             #expect(try await DistributedQueue<String>(client, at: path).take(upTo: 2) == ["0", "1"])
         }
     }
+
+    @Test(
+        "A consumer waits quietly for an item whose name has a claim from before the queue was deleted",
+        arguments: [1, 100])
+    func leftoverClaim(items: Int) async throws {
+        try await Live.run { live in
+            let ((client, relay), other) = (try await live.connectCounted(), try await live.connect())
+            defer { relay.stop() }
+            let path = live.path + "/jobs"
+            let (queue, peer) = (DistributedQueue<String>(client, at: path), DistributedQueue<String>(other, at: path))
+            try await peer.put("old")
+            let running = try await peer.receive()
+            try await other.deleteSubtree(path)
+            try await queue.put(contentsOf: Array(repeating: "new", count: items))
+            for _ in 1..<items { try await queue.receive().finish() }
+            let before = relay.requestBytes
+            await #expect(throws: ZooKeeperError(.deadlineExceeded, path: path)) {
+                try await queue.receive(timeout: .seconds(1))
+            }
+            #expect(relay.requestBytes - before < 5_000 && running.isHeld)
+        }
+    }
 }

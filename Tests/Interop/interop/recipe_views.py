@@ -186,7 +186,7 @@ def act(scene, browser):
     browser.click("Edit")
     browser.sees("Subscribers get it")
     browser.fill(data="{broken")
-    for text in ("this is not", "Version 2 is in force"):
+    for text in ("This is not JSON", "Version 2 is in force"):
         browser.click("Publish")
         browser.sees(text)
     browser.click("Roll back")

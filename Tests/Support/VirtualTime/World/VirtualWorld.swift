@@ -85,9 +85,6 @@ package final class VirtualWorld: @unchecked Sendable {
             fail(stuckReport)
             test.cancel()
             scheduler.endAll()
-            await withWatchdog(for: "that is stuck and ignores its cancellation", limit: .seconds(60)) {
-                _ = await test.result
-            }
         }
         var error: (any Error)?
         if case .failure(let thrown) = await test.result { error = thrown }

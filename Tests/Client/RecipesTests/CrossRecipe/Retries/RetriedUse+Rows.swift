@@ -132,8 +132,12 @@ extension RetriedUse {
     private static func drawing(_ form: SequentialIDs.Form) -> RetriedUse {
         RetriedUse("SequentialIDs, \(form)") { t in
             let ids = SequentialIDs(t.client, at: t.path, form: form)
-            for _ in 0..<2 { t.note(try await ids.next()) }
-            try await t.check { t.noted == Set(t.noted).sorted() }
+            for _ in 0..<2 {
+                let (highest, id) = (t.noted.max() ?? -1, try await ids.next())
+                #expect(id > highest, "\(t.path)")
+                t.note(id)
+            }
+            try await t.check { t.noted.count == Set(t.noted).count }
             // The next session removes the nodes of a client that has crashed.
             try await t.check { try await SequentialIDs(t.peer, at: t.path, form: form).next() > t.noted.max() ?? 0 }
             await t.peer.cleaner.waitUntilIdle()

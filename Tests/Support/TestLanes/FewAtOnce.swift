@@ -47,9 +47,14 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     /// Waits for a place, runs the test there, and returns the error that it threw.
     private func run(_ test: Test, _ function: @concurrent @Sendable () async throws -> Void) async -> (any Error)? {
         await Self.turnstile.enter()
-        // The first tests get their places while thousands of others still wait to start, which takes minutes on a slow
-        // machine. Yielding lets those start first, so that their time does not count towards this test's limit.
-        await Task.yield()
+        // The first tests get their places while thousands of others still compute, and a task then waits minutes for a
+        // thread on a slow machine. Every timeout of a real test would expire, so it begins when threads are free again.
+        var promptWakeUps = 0
+        while promptWakeUps < 3 {
+            let start = ContinuousClock.now
+            try? await ContinuousClock().sleep(for: .milliseconds(10))
+            promptWakeUps = .now - start < .milliseconds(500) ? promptWakeUps + 1 : 0
+        }
         let failure = await withWatchdog(for: "\(test.id)", limit: limit + Self.grace) {
             await Self.$hasPlace.withValue(true) {
                 await withoutActuallyEscaping(function) { await Self.failure(of: $0, within: limit) }

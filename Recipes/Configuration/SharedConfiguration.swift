@@ -160,8 +160,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Replaces the value with one derived from it. Retries whenever another client has written in between.
     ///
     /// Stored JSON fields that this type does not know stay at their key, unchanged values keep their spelling, and a
-    /// cleared field is written as `null`. Comments are dropped. If a list has changed so that the unknown fields of its
-    /// elements cannot be placed, the call throws ``InvalidConfiguration`` and writes nothing.
+    /// cleared field is written as `null`. Comments are dropped. If a list has changed so that the unknown fields of
+    /// its elements cannot be placed, the call throws ``InvalidConfiguration`` and writes nothing.
     ///
     /// - Parameter change: receives the current value, or `nil` if the node is missing or empty. It may run several
     ///   times.

@@ -7,8 +7,8 @@ struct DefaultFields: Sendable {
     /// The defaults for the objects inside this object.
     var nested: [[UInt8]: DefaultFields] = [:]
 
-    /// Finds the structs in `tree`, the JSON of a value, by observing how the value's type decodes itself. Returns `nil`
-    /// unless the value is a `Codable` type that is encoded as an object.
+    /// Finds the structs in `tree`, the JSON of a value, by observing how the value's type decodes itself. Returns
+    /// `nil` unless the value is a `Codable` type that is encoded as an object.
     init?<Value>(of value: Value, encodedAs tree: JSONTree) {
         guard tree.members != nil, !(value is String || value is [UInt8]),
             let content = (value as? any CodedContent)?.codable ?? value as? any Codable

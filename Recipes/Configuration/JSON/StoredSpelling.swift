@@ -36,7 +36,8 @@ struct StoredSpelling {
     var elements: [StoredSpelling] {
         guard let stored = stored.elements, let known = known.elements else { return [] }
         let forms = known.map(\.meaning.unordered)
-        // Different elements with the same loose form, such as two orders of one list, are paired only if they are equal.
+        // Different elements with the same loose form, such as two orders of one list, are paired only if they are
+        // equal.
         let kinds = Dictionary(zip(forms, known.map(Optional.some))) { $0 == $1 ? $0 : nil }
         let isAmbiguous = { (form: JSONTree) in kinds[form] == .some(nil) }
         let key = { (form: JSONTree, element: JSONTree) in isAmbiguous(form) ? JSONTree.array([form, element]) : form }

@@ -46,8 +46,8 @@ package struct QueueSearch: Sendable {
         names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
     }
 
-    /// Takes the reply to a request for the ``wanted`` items. If none of them is usable, the next request asks for more,
-    /// so that items which this client cannot get do not hide the rest.
+    /// Takes the reply to a request for the ``wanted`` items. If none of them is usable, the next request asks for
+    /// more, so that items which this client cannot get do not hide the rest.
     mutating func list(wanted children: Children) {
         list(QueueHead(children, free: wanted.count))
         if isOnlyFree { offset = 0 }

@@ -184,7 +184,8 @@ final class QueueTransactions: QueuePart {
         }
     }
 
-    /// Releases a claim without counting its delivery, or performs `fallback` if the item cannot be recreated unchanged.
+    /// Releases a claim without counting its delivery, or performs `fallback` if the item cannot be recreated
+    /// unchanged.
     func uncount(_ claimed: QueueCandidate, orElse fallback: [WriteOperation]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             let acl = try await client.acl(of: nodes.item(claimed.name)).acl

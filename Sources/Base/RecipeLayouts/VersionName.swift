@@ -26,9 +26,9 @@ package struct VersionName: Hashable, Sendable {
     /// Returns whether the node whose newest child has this name is the history of a value, so that the tool and the
     /// console add their revisions to it.
     ///
-    /// The children could also be an application's sequential nodes. A revision could then take the next sequence number
-    /// and block all further sequential creates. A real history is numbered like sequential nodes only if it was created
-    /// together with its value, or is a copy of such a history.
+    /// The children could also be an application's sequential nodes. A revision could then take the next sequence
+    /// number and block all further sequential creates. A real history is numbered like sequential nodes only if it was
+    /// created together with its value, or is a copy of such a history.
     ///
     /// - Parameter holdsValue: whether the newest child has the same data as the value, and that data is not empty.
     package func isNewest(ofHistory history: Stat, of value: Stat, holdsValue: Bool) -> Bool {

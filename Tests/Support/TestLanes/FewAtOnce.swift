@@ -48,7 +48,8 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     private func run(_ test: Test, _ function: @concurrent @Sendable () async throws -> Void) async -> (any Error)? {
         await Self.turnstile.enter()
         // The first tests get their places while thousands of others still compute, and a task then waits minutes for a
-        // thread on a slow machine. Every timeout of a real test would expire, so it begins when threads are free again.
+        // thread on a slow machine. Every timeout of a real test would expire, so it begins when threads are free
+        // again.
         var promptWakeUps = 0
         while promptWakeUps < 3 {
             let start = ContinuousClock.now

@@ -46,7 +46,8 @@ package enum JSONTree: Hashable, Sendable {
     /// The members of an object in the order of their keys. Other values have none.
     package var sortedMembers: [Members.Element] { members?.sorted { $0.key.lexicographicallyPrecedes($1.key) } ?? [] }
 
-    /// Applies a merge patch (RFC 7386): objects are merged, `null` removes a key, and any other value replaces the old.
+    /// Applies a merge patch (RFC 7386): objects are merged, `null` removes a key, and any other value replaces the
+    /// old.
     package func merging(_ patch: JSONTree) -> JSONTree {
         guard let changes = patch.members else { return patch }
         var merged = members ?? [:]

@@ -27,14 +27,14 @@ extension Date {
     public static func - (_: Date, _: TimeInterval) -> Date { fatalError() }
 }
 
-public struct TimeZone: Sendable {
+extension TimeZone {
+    public static var autoupdatingCurrent: TimeZone { fatalError() }
     public init?(identifier: String) { fatalError() }
     public func secondsFromGMT(for: Date) -> Int { fatalError() }
 }
 
-public struct UUID: Hashable, Codable, Sendable {
+extension UUID {
     public init() { fatalError() }
-    public var uuidString: String { fatalError() }
 }
 
 extension Error {
@@ -87,7 +87,7 @@ extension StringProtocol {
     public func write(toFile: some StringProtocol, atomically: Bool, encoding: String.Encoding) throws { fatalError() }
 }
 
-public struct Locale: Sendable {
+extension Locale {
     public init(identifier: String) { fatalError() }
 }
 
@@ -108,7 +108,7 @@ extension Numeric {
 
 // MARK: Files
 
-public struct URL: Hashable, Sendable {
+extension URL {
     public init(filePath: String, relativeTo: URL? = nil) { fatalError() }
     public init(fileURLWithPath: String) { fatalError() }
     public var path: String { fatalError() }

@@ -32,10 +32,29 @@ public struct Date: Comparable, Hashable, Codable, Sendable {
     public static var distantPast: Date { fatalError() }
     public static var distantFuture: Date { fatalError() }
     public var timeIntervalSince1970: TimeInterval { fatalError() }
+    public var timeIntervalSinceReferenceDate: TimeInterval { fatalError() }
     public var timeIntervalSinceNow: TimeInterval { fatalError() }
     public func timeIntervalSince(_: Date) -> TimeInterval { fatalError() }
     public func addingTimeInterval(_: TimeInterval) -> Date { fatalError() }
     public static func < (_: Date, _: Date) -> Bool { fatalError() }
+}
+
+public struct TimeZone: Hashable, Codable, Sendable {}
+public struct Locale: Hashable, Codable, Sendable {}
+public struct Calendar: Hashable, Codable, Sendable {}
+
+public struct Decimal: Hashable, Codable, Sendable {
+    public init?(string: String) { fatalError() }
+    public var description: String { fatalError() }
+}
+
+public struct UUID: Hashable, Codable, Sendable {
+    public init?(uuidString: String) { fatalError() }
+    public var uuidString: String { fatalError() }
+}
+
+public struct URL: Hashable, Codable, Sendable {
+    public init?(string: String) { fatalError() }
 }
 
 open class JSONEncoder: @unchecked Sendable {
@@ -48,6 +67,8 @@ open class JSONEncoder: @unchecked Sendable {
     }
 
     public init() {}
+    public enum KeyEncodingStrategy: Sendable { case useDefaultKeys, convertToSnakeCase }
+    open var keyEncodingStrategy = KeyEncodingStrategy.useDefaultKeys
     open var outputFormatting: OutputFormatting = []
     open func encode(_: some Encodable) throws -> Data { fatalError() }
 }
@@ -59,6 +80,8 @@ open class JSONDecoder: @unchecked Sendable {
     }
 
     public init() {}
+    public enum KeyDecodingStrategy: Sendable { case useDefaultKeys, convertFromSnakeCase }
+    open var keyDecodingStrategy = KeyDecodingStrategy.useDefaultKeys
     open var dateDecodingStrategy = DateDecodingStrategy.deferredToDate
     open func decode<Value: Decodable>(_: Value.Type, from: Data) throws -> Value { fatalError() }
 }

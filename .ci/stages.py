@@ -192,8 +192,11 @@ STAGES = [
          "swift test --package-path Tests/Compatibility/Scopes --scratch-path .build/scopes --sanitize=thread"),
     ], limit_minutes=15),
     Stage("socket-tests", "deep", "the tests of the recipes and the client on real sockets, under the thread sanitizer", [
+        "mkdir -p .build; clang -Wall -Werror -fPIC -c .ci/sanitized_mutex.c -o .build/sanitized_mutex.o",
         ("SWIFT_BACKTRACE=enable=no CONCLAVE_TEST_SERVERS=bundled CONCLAVE_BUILD_ONLY=RecipesTests,ConclaveClientTests "
-         "swift test --scratch-path .build/sanitized --sanitize=thread"),
+         "swift test --scratch-path .build/sanitized --sanitize=thread -Xlinker .build/sanitized_mutex.o "
+         # These tests ask the C library for the size of its heap, which the sanitizer replaces.
+         "--skip 'ManyWaitersTests/(lock|writers|semaphore)'"),
     ], limit_minutes=60),
     Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [
         ".ci/fast-malloc .ci/platforms",

@@ -56,9 +56,9 @@ struct OutageToolTests {
         configuration.clientPort = first.port
         let servers = first.connectString
         let words = [
-            ["elect", "/m", "--repeat", "--grace", "0", "--", "sh", "-c", "exec sleep 60"],
-            ["services", "register", "orders", "10.0.0.7:80", "--id", "7", "--timeout", "10s"],
-            ["members", "join", "/g", "a", "--timeout", "10s"], ["commands", "follow", "/c", "a", "--oldest"],
+            ["elect", "/m", "--repeat", "--grace", "0", "--", "sh", "-c", "exec sleep 3600"],
+            ["services", "register", "orders", "10.0.0.7:80", "--id", "7", "--timeout", "10m"],
+            ["members", "join", "/g", "a", "--timeout", "10m"], ["commands", "follow", "/c", "a", "--oldest"],
             ["counter", "watch", "/n"],
         ]
         let tools = words.map { _ in ToolFixture(server: servers) }

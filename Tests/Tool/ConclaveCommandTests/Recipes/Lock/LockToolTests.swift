@@ -18,7 +18,7 @@ struct LockToolTests {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
             let client = try await ZooKeeperClient.connect(to: server.connectString)
-            let script = "exec sleep 60"
+            let script = "exec sleep 600"
             let running = Task {
                 await tool.run("lock", "/l", "--lock-delay", "1h", "--grace", "50ms", "--", "sh", "-c", script)
             }

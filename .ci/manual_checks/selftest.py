@@ -21,6 +21,9 @@ SOUND = {
     "docs/reference/Glossary.md": "# Glossary\n\n[Manual](../README.md)\n\n| Term |\n|---|\n" + 40 * "| a |\n",
     "docs/reference/Performance.md": "# Performance\n\n[Manual](../README.md)\n\n13.4\u00a0ms\n",
     "docs/README.md": "# Manual\n",
+    "Tests/README.md": "# Tests\n",
+    # A build folder must not count towards the budget of words.
+    "Tests/.build/README.md": 130_001 * "word ",
     "Sources/alerts.yml": "description: See docs/A.md#b-c.\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
     "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
@@ -50,6 +53,8 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (paths.check_named, "Sources/alerts.yml", "A.md", "Z.md", "no such file"),
     (paths.check_named, "Sources/alerts.yml", "#b-c", "#b-d", "no such heading"),
     (paths.check_index, "docs/library/GettingStarted.md", "[Manual](../README.md)", "", "link back"),
+    (lengths.check, "Tests/README.md", "Tests", 130_000 * "word ", "all Markdown files are more than 130,000"),
+    (lengths.check, "README.md", "Top", 900 * "word ", "README.md are more than 900"),
     (lengths.check, "docs/library/ExclusiveLock.md", "Lock", 600 * "word ", "602 words"),
     (lengths.check, "docs/reference/Glossary.md", "|---|", "|---|\n| b |", "41 entries"),
     (markdown.check_tables, "README.md", "a \\| b", "`a | b`", "3 cells under 2"),
@@ -84,5 +89,5 @@ def check() -> list[str]:
         complaints += [f"selftest: false alarm: {complaint}" for complaint in run(tested, SOUND)]
         found = run(tested, SOUND | {name: SOUND[name].replace(old, new)})
         if not any(expected in complaint for complaint in found):
-            complaints.append(f"selftest: {tested.__name__} misses {new!r} in place of {old!r} in {name}")
+            complaints.append(f"selftest: {tested.__name__} misses {new[:60]!r} in place of {old!r} in {name}")
     return complaints

@@ -49,7 +49,7 @@ extension ConfigurationKey {
 
     private static let ofLearners: [ConfigurationKey] =
         absentInEnsembles(
-            "syncEnabled observer.syncEnabled", "observers of this release keep logs and snapshots", harmless: ["true"])
+            "syncEnabled observer.syncEnabled", "observers always keep logs and snapshots", harmless: ["true"])
         + absentInEnsembles("observer.reconnectDelayMs observer.election.DelayMs", "observers do not wait")
         + absentInEnsembles("observerMaster.sizeLimit", "followers bring observers up to date from their logs, too")
         + absentInEnsembles(

@@ -4,7 +4,9 @@ import Foundation
 
 /// Recipes, as applications use them.
 extension BenchCase {
-    private static let quickRecipes: Set<String> = ["lock", "handoff-32", "ids", "barrier-64"]
+    private static let quickRecipes: Set<String> = [
+        "lock", "handoff-32", "rw-mixed-32", "queue-take-8", "barrier-64", "election", "fanout-1000", "ids",
+    ]
 
     static var recipes: [BenchCase] {
         RecipeMeasurement.suite.map { recipe in

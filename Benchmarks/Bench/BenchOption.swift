@@ -3,7 +3,7 @@ import ConclaveArguments
 /// The options of `conclave-bench`. If an option is given twice, its last value counts.
 enum BenchOption {
     static let quick = OptionSpecification(
-        "--quick", repeats: true, help: "takes a short look at every case, within a minute")
+        "--quick", repeats: true, help: "measures the main recipes and the servers in about a minute")
     static let servers = OptionSpecification(
         "--servers", value: "N", repeats: true, help: "the number of voting servers (3)")
     static let observers = OptionSpecification(

@@ -210,7 +210,16 @@ extension Report {
             "Short is better everywhere. What each line is stands in the tables below.")
     }
 
-    var recipes: String { bars(["Recipes"], "Recipes", "Each in its own unit: /s is better long, ms is better short.") }
+    var recipes: String {
+        let name = BenchCase.Section.recipes.rawValue
+        guard results.sections.contains(name) else { return "" }
+        let text =
+            "Each row has a rate or a duration. The median (p50) and the 99th percentile (p99) are those of one "
+            + "operation, including its wait for other clients. The p99 needs at least 100 samples."
+        let chart =
+            subjects.count > 1 ? bars([name], "Recipes compared", "Higher rates and shorter times are better.") : ""
+        return section(name, text, table(name, showsProcessor: false)) + chart
+    }
 
     private func bars(_ sections: [String], _ title: String, _ text: String) -> String {
         let names = ResultText.unique(results.figures.filter { sections.contains($0.section) }.map(\.name))

@@ -18,7 +18,7 @@ struct Report {
         <title>Conclave benchmark</title><style>\(ReportStyle.css)</style><main>
         <h1>Conclave benchmark</h1>
         <p class="lead">\(lead)</p>
-        \(facts)\(problems)\(changes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(recipes)\(arrivals)
+        \(facts)\(problems)\(changes)\(recipes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(arrivals)
         \(tables)
         <footer>Medians of \(repetitions) of \(text(results.settings.seconds)) s each, warm-up not
         counted; ± is half of the distance between the best and the worst. Operations that failed are in no figure. The load
@@ -55,8 +55,18 @@ struct Report {
                 "The ensemble at \($0), whose machines and settings this report does not know. "
             }
             ?? "\(count) server\(count == 1 ? "" : "s") on one machine, every write synced to disk before it is acknowledged. "
+        let headlines = [
+            ("handoff-32", "A contended lock changes hands", "times a second"),
+            ("election", "A new master takes over in", "ms"),
+            ("configuration-1000", "A setting reaches 1,000 subscribers in", "ms"),
+        ]
+        for (name, start, end) in headlines {
+            guard let subject = subjects.first, let value = figure(name, subject)?.median else { continue }
+            text += "\(start) \(ResultText.number(value)) \(end). "
+        }
         if let set = figure("set-8x64", "conclave")?.median, let get = figure("get-8x64", "conclave")?.median {
-            text += "\(ResultText.number(get)) reads or \(ResultText.number(set)) writes a second at the leader"
+            text +=
+                "The leading server answers \(ResultText.number(get)) reads or \(ResultText.number(set)) writes a second"
             if let theirGet = figure("get-8x64", "apache")?.median, let theirSet = figure("set-8x64", "apache")?.median
             {
                 text += String(
@@ -116,17 +126,16 @@ struct Report {
     // MARK: - Tables
 
     private var tables: String {
-        let sections = ResultText.unique(results.figures.map(\.section))
-        return section("All figures", "", sections.map(table).joined())
+        let sections = results.sections.filter { $0 != BenchCase.Section.recipes.rawValue }
+        return sections.isEmpty ? "" : section("All other figures", "", sections.map { table($0) }.joined())
     }
 
-    private func table(_ section: String) -> String {
+    func table(_ section: String, showsProcessor: Bool = true) -> String {
         var head = "<tr><th>\(section)</th>" + subjects.map { "<th>\(Charts.escaped(name($0)))</th>" }.joined()
         if subjects.count == 2 { head += "<th>better by</th>" }
         let whose = subjects.count == 2 ? "<br><small>\(Charts.escaped(name(subjects[0])))</small>" : ""
-        head +=
-            "<th>p50 µs\(whose)</th><th>p99 µs\(whose)</th><th>CPU µs/op,<br>all servers</th>"
-            + "<th>generator<br>µs/op</th></tr>"
+        head += "<th>p50 µs\(whose)</th><th>p99 µs\(whose)</th>"
+        head += showsProcessor ? "<th>CPU µs/op,<br>all servers</th><th>generator<br>µs/op</th></tr>" : "</tr>"
         let rows = ResultText.unique(results.figures.filter { $0.section == section }.map(\.name)).map {
             name -> String in
             let found = subjects.map { figure(name, $0) }
@@ -146,7 +155,7 @@ struct Report {
                 let ratio = found[0].flatMap { first in found[1].flatMap { ResultText.ratio(first, $0) } }
                 row += "<td>\(ratio ?? "")</td>"
             }
-            for key in ["p50_us", "p99_us", "server_cpu_us", "generator_cpu_us"] {
+            for key in ["p50_us", "p99_us"] + (showsProcessor ? ["server_cpu_us", "generator_cpu_us"] : []) {
                 row += "<td>\(found.first??.detail(key).map(ResultText.number) ?? "")</td>"
             }
             return row + "</tr>"

@@ -12,7 +12,7 @@ enum ResultText {
         if let apache = results.settings.apache { lines.append("beside Apache ZooKeeper \(apache)") }
         let subjects = unique(results.figures.map(\.subject))
         let width = (results.figures.map(\.name.count).max() ?? 0) + 2
-        for section in unique(results.figures.map(\.section)) {
+        for section in results.sections {
             lines.append("")
             var head = padded(section, width)
             for subject in subjects { head += right(subject, 20) }

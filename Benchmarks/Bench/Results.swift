@@ -46,6 +46,12 @@ struct Results: Codable, Sendable {
     var settings: Settings
     var figures: [Figure]
 
+    /// The sections in the order in which they are shown: the recipes, and then the others as they were measured.
+    var sections: [String] {
+        let all = figures.map(\.section)
+        return ResultText.unique(all.filter { $0 == BenchCase.Section.recipes.rawValue } + all)
+    }
+
     func write(to path: String) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]

@@ -6,7 +6,7 @@ extension RecipeMeasurement {
             name: "election", text: "the leader of three closes its session: until the next one leads",
             unit: .milliseconds
         ) { environment in
-            try await environment.median(of: 50) { round in
+            try await environment.median(of: 100) { round in
                 try await environment.withClients(3) { clients in
                     let path = "\(environment.folder)/election-\(round)"
                     let first = try await MasterElection(clients[0], at: path, identity: "0").campaign()

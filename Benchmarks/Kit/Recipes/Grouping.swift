@@ -57,8 +57,7 @@ extension RecipeMeasurement {
             while let result = await tasks.nextResult() { _ = result }
             await resident.leave()
             times.removeFirst()
-            times.sort()
-            return RecipeFigure(value: times[times.count / 2], unit: .milliseconds)
+            return RecipeFigure(medianOf: times)
         }
     }
 }

@@ -66,8 +66,7 @@ extension RecipeMeasurement {
             }
             try await group.waitForAll()
             times.removeFirst(2)
-            times.sort()
-            return RecipeFigure(value: times[times.count / 2], unit: .milliseconds)
+            return RecipeFigure(medianOf: times)
         }
     }
 }

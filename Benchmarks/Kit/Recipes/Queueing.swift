@@ -1,3 +1,4 @@
+import ConclaveCore
 import Recipes
 
 extension RecipeMeasurement {
@@ -12,22 +13,13 @@ extension RecipeMeasurement {
             environment in
             try await environment.withClients(1) { clients in
                 let queue = DistributedQueue<[UInt8]>(clients[0], at: environment.folder + "/queue")
-                return try await drain(environment, queue) { count in
-                    for _ in 0..<count { _ = try await queue.take() }
-                }
+                return try await drain(environment, by: [queue]) { _ = try await $0.take() }
             }
         },
-        RecipeMeasurement(name: "queue-take-8", text: "the same by eight clients at a time") { environment in
+        RecipeMeasurement(name: "queue-take-8", text: "eight clients take the items of a full queue") { environment in
             try await environment.withClients(8) { clients in
                 let queues = clients.map { DistributedQueue<[UInt8]>($0, at: environment.folder + "/queue") }
-                return try await drain(environment, queues[0]) { count in
-                    try await withThrowingTaskGroup(of: Void.self) { group in
-                        for queue in queues {
-                            group.addTask { for _ in 0..<count / 8 { _ = try await queue.take() } }
-                        }
-                        try await group.waitForAll()
-                    }
-                }
+                return try await drain(environment, by: queues) { _ = try await $0.take() }
             }
         },
         RecipeMeasurement(
@@ -36,15 +28,8 @@ extension RecipeMeasurement {
             environment in
             try await environment.withClients(1) { clients in
                 let queue = DistributedQueue<[UInt8]>(clients[0], at: environment.folder + "/queue")
-                return try await drain(environment, queue) { count in
-                    try await withThrowingTaskGroup(of: Void.self) { group in
-                        for _ in 0..<8 {
-                            group.addTask {
-                                for _ in 0..<count / 8 { try await queue.receive().finish() }
-                            }
-                        }
-                        try await group.waitForAll()
-                    }
+                return try await drain(environment, by: Array(repeating: queue, count: 8)) {
+                    try await $0.receive().finish()
                 }
             }
         },
@@ -58,16 +43,34 @@ extension RecipeMeasurement {
         }
     }
 
-    /// Measures the items per second that the body takes from a queue, which is filled with 2,000 items for each second
+    /// Measures the items per second that consumers take from a queue, which is filled with 2,000 items for each second
     /// of measuring.
     private static func drain(
-        _ environment: RecipeEnvironment, _ queue: DistributedQueue<[UInt8]>, _ body: (Int) async throws -> Void
+        _ environment: RecipeEnvironment, by consumers: [DistributedQueue<[UInt8]>],
+        _ take: @escaping @Sendable (DistributedQueue<[UInt8]>) async throws -> Void
     ) async throws -> RecipeFigure {
         let count = max(8, Int(2_000 * environment.seconds) / 8 * 8)
-        try await queue.put(contentsOf: Array(repeating: item, count: count))
+        try await consumers[0].put(contentsOf: Array(repeating: item, count: count))
         let begin = ContinuousClock.now
-        try await body(count)
-        return RecipeFigure(value: Double(count) / ((ContinuousClock.now - begin) / .seconds(1)), unit: .perSecond)
+        let latencies = try await withThrowingTaskGroup(of: [Duration].self) { group in
+            for queue in consumers {
+                group.addTask {
+                    var times: [Duration] = []
+                    for _ in 0..<count / consumers.count {
+                        let start = ContinuousClock.now
+                        try await take(queue)
+                        times.append(.now - start)
+                    }
+                    return times
+                }
+            }
+            var all = Histogram()
+            for try await times in group { for time in times { all.record(time) } }
+            return all
+        }
+        var figure = RecipeFigure(value: Double(count) / ((.now - begin) / .seconds(1)), unit: .perSecond)
+        figure.add(latencies)
+        return figure
     }
 
     static let barriers: [RecipeMeasurement] = [

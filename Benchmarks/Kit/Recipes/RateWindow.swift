@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// Decides which runs of a body count towards a rate, when several contenders run it repeatedly.
 ///
 /// A turn consists of as many runs as there are contenders. The warm-up lasts at least one turn, so that every
@@ -5,12 +7,14 @@
 /// counted fairly. Neither the warm-up nor the window waits longer than ``patience`` for a turn to complete. Times are
 /// counted from the start of the contenders.
 package struct RateWindow: Sendable {
-    package struct Outcome: Equatable, Sendable {
+    package struct Outcome: Sendable {
         /// Runs within the window, for each contender.
         package let counts: [Int]
         package let length: Duration
         /// By how much the meter has risen within the window.
         package let metered: Int
+        /// How long each run within the window took, in nanoseconds.
+        package let latencies: Histogram
     }
 
     private enum State {
@@ -24,11 +28,15 @@ package struct RateWindow: Sendable {
 
     private let length: Duration
     private var counts: [Int]
+    /// When each contender began its present run, which is when it ended the one before.
+    private var starts: [Duration]
+    private var latencies = Histogram()
     private var state = State.warming(runs: 0)
 
     package init(contenders: Int, length: Duration) {
         self.length = length
         counts = Array(repeating: 0, count: contenders)
+        starts = Array(repeating: .zero, count: contenders)
     }
 
     /// `nil` until the window has closed.
@@ -38,15 +46,18 @@ package struct RateWindow: Sendable {
 
     /// Records that a contender has run its body. `meter` is read when the window opens and when it closes.
     package mutating func completed(by contender: Int, now: Duration, meter: () -> Int) {
+        let start = exchange(&starts[contender], with: now)
         switch state {
         case .warming(let runs):
             let isWarm = now >= Self.warmUp && runs + 1 >= counts.count
             state = isWarm ? .counting(runs: 0, since: now, meter: meter()) : .warming(runs: runs + 1)
         case .counting(let runs, let since, let first):
             counts[contender] += 1
+            latencies.record(now - start)
             state = .counting(runs: runs + 1, since: since, meter: first)
             guard now - since >= length, (runs + 1).isMultiple(of: counts.count) else { return }
-            state = .closed(Outcome(counts: counts, length: now - since, metered: meter() - first))
+            state = .closed(
+                Outcome(counts: counts, length: now - since, metered: meter() - first, latencies: latencies))
         case .closed:
             break
         }
@@ -59,7 +70,8 @@ package struct RateWindow: Sendable {
             if now >= Self.warmUp + Self.patience { state = .counting(runs: 0, since: now, meter: meter()) }
         case .counting(_, let since, let first):
             guard now - since >= length + Self.patience else { return }
-            state = .closed(Outcome(counts: counts, length: now - since, metered: meter() - first))
+            state = .closed(
+                Outcome(counts: counts, length: now - since, metered: meter() - first, latencies: latencies))
         case .closed:
             break
         }

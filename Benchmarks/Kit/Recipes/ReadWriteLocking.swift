@@ -6,7 +6,8 @@ extension RecipeMeasurement {
     static let readWriteLocks: [RecipeMeasurement] = [
         readers("rw-free", sessions: 1, text: "one client takes a free read lock and releases it"),
         readers("rw-readers-32", sessions: 32, text: "32 sessions take and release the same read lock"),
-        RecipeMeasurement(name: "rw-mixed-32", text: "the same, but every tenth lock of a session is a write lock") {
+        RecipeMeasurement(name: "rw-mixed-32", text: "32 sessions share a read/write lock, and one turn in ten writes")
+        {
             environment in
             try await environment.withClients(32) { clients in
                 try await environment.rate(

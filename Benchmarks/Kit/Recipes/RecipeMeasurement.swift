@@ -1,3 +1,4 @@
+import ConclaveCore
 import ConclaveSystem
 import Recipes
 import Synchronization
@@ -23,6 +24,26 @@ package struct RecipeFigure: Encodable, Sendable {
     package var details: [String: Double] = [:]
     /// For an open-loop load, the share of successes in each slice of time; see ``ArrivalTally``.
     package var timeline: [Double] = []
+
+    /// Adds the median of latencies in nanoseconds, and their 99th percentile if there are at least a hundred.
+    package mutating func add(_ latencies: Histogram) {
+        details["p50_us"] = latencies.percentile(0.5).map { Double($0) / 1_000 }
+        if latencies.count >= 100 { details["p99_us"] = latencies.percentile(0.99).map { Double($0) / 1_000 } }
+    }
+}
+
+extension RecipeFigure {
+    /// Creates the figure for the median of at least one time in milliseconds.
+    package init(medianOf times: [Double]) {
+        self.init(value: times.sorted()[times.count / 2], unit: .milliseconds)
+        add(times.reduce(into: Histogram()) { $0.record(.milliseconds($1)) })
+        details["p50_us"] = value * 1_000
+    }
+}
+
+extension Histogram {
+    /// Records a latency in nanoseconds.
+    mutating func record(_ latency: Duration) { record(Int64(latency / .nanoseconds(1))) }
 }
 
 /// One recipe under load.
@@ -100,6 +121,7 @@ package struct RecipeEnvironment: Sendable {
         let outcome = try await repeating(bodies, closing: clients) { 0 }
         let runs = Double(outcome.counts.reduce(0, +))
         var figure = RecipeFigure(value: runs / (outcome.length / .seconds(1)), unit: .perSecond)
+        figure.add(outcome.latencies)
         if bodies.count > 1 { figure.details["fairness"] = Self.fairness(outcome.counts) }
         return figure
     }
@@ -168,7 +190,6 @@ package struct RecipeEnvironment: Sendable {
         _ = try await body(0)
         var times: [Double] = []
         for round in 1...rounds { times.append(try await body(round) / .milliseconds(1)) }
-        times.sort()
-        return RecipeFigure(value: times[times.count / 2], unit: .milliseconds)
+        return RecipeFigure(medianOf: times)
     }
 }

@@ -76,4 +76,13 @@ struct ArgumentsTests {
     func address(hosts: String, isSound: Bool) {
         #expect(((try? Remote.address(of: hosts)) != nil) == isSound)
     }
+
+    @Test("The quick run measures each of the seven main recipes")
+    func quickRecipes() throws {
+        let names = Set(BenchCase.all(try BenchArguments(["--quick"])).map(\.name))
+        #expect(
+            names.isSuperset(of: [
+                "lock", "rw-mixed-32", "queue-take-8", "barrier-64", "election", "configuration-1000", "ids",
+            ]))
+    }
 }

@@ -1,4 +1,5 @@
 import BenchmarkKit
+import ConclaveCore
 import Testing
 
 @Suite("Counting the rate of a recipe")
@@ -46,5 +47,21 @@ struct RateWindowTests {
         let names = RecipeMeasurement.all.map(\.name)
         #expect(Set(names).count == names.count)
         #expect(RecipeMeasurement.suite.allSatisfy { [.perSecond, .milliseconds].contains($0.unit) })
+    }
+
+    @Test("A run's latency is the time since its contender's previous run, and runs of the warm-up are left out")
+    func latencies() throws {
+        var window = RateWindow(contenders: 2, length: .seconds(1))
+        for (contender, second) in [(0, 5), (1, 6), (0, 7), (1, 9)] {
+            window.completed(by: contender, now: .seconds(second)) { 0 }
+        }
+        let found = try #require(window.outcome).latencies
+        #expect(found.count == 2 && found.minimum == 2_000_000_000 && found.maximum == 3_000_000_000)
+    }
+
+    @Test("A figure has a 99th percentile only if it has a hundred samples", arguments: [99, 100])
+    func percentiles(count: Int) {
+        let details = RecipeFigure(medianOf: Array(repeating: 2, count: count)).details
+        #expect(details["p50_us"] == 2_000 && (details["p99_us"] != nil) == (count == 100))
     }
 }

@@ -117,4 +117,13 @@ struct ReportTests {
         try Data(repeating: 1, count: 99).write(to: URL(filePath: folder + "/snapshot.0"))
         #expect(try LogVolume.bytes(in: folder) == used)
     }
+
+    @Test("The table and the report begin with the recipes, and the report's headline names one")
+    func recipesFirst() throws {
+        let results = Self.results { ($0[3].name, $0[3].section) = ("election", "Recipes") }
+        for text in [ResultText.table(results), Report(results).html] {
+            #expect(try #require(text.range(of: "election")).lowerBound < #require(text.range(of: "set-1")).lowerBound)
+        }
+        #expect(Report(results).html.contains("A new master takes over in"))
+    }
 }

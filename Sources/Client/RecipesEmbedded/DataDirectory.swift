@@ -40,22 +40,41 @@ struct DataDirectory: Sendable {
     }
 
     /// Returns the configuration of the server that the stored roster calls for, or `nil` if the replica is a client.
-    /// The file I/O runs on a thread of its own. Cancellation has no effect.
+    /// The file I/O runs on a thread of its own, and cannot be cancelled.
     static func configuration(for plan: ReplicaPlan, log: ReplicaLog) async throws(ZooKeeperError)
         -> ServerConfiguration?
     {
-        let result = OneShot<Result<ServerConfiguration?, ZooKeeperError>>()
+        let lacksData = try await onThread { StoredMemberList(inDataDirectory: plan.dataDirectory).isDataMoved }
+        let othersServe = lacksData && plan.desired != nil ? await membersServe(plan) : false
+        return try await onThread { () throws(ZooKeeperError) in
+            try readConfiguration(for: plan, othersServe: othersServe, log: log)
+        }
+    }
+
+    /// Returns whether the members grant a session within the client's `connectTimeout`.
+    private static func membersServe(_ plan: ReplicaPlan) async -> Bool {
+        var options = plan.client
+        (options.sessionFile, options.resume, options.allowsReadOnly, options.instruments) = (nil, nil, false, .silent)
+        // The replica's own client reports why the members cannot be reached.
+        let client = try? await ZooKeeperClient.connect(to: plan.connectString, options: options)
+        await client?.close()
+        return client != nil
+    }
+
+    private static func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws(ZooKeeperError) -> Value)
+        async throws(ZooKeeperError) -> Value
+    {
+        let result = OneShot<Result<Value, ZooKeeperError>>()
         do {
-            _ = try ThreadHandle(name: "conclave-start") {
-                result.fire(Result { () throws(ZooKeeperError) in try readConfiguration(for: plan, log: log) })
-            }
+            _ = try ThreadHandle(name: "conclave-start") { result.fire(Result(catching: work)) }
         } catch {
             throw ZooKeeperError(.systemError, message: "cannot start a thread", underlying: error)
         }
         return try await result.outcome().get()
     }
 
-    private static func readConfiguration(for plan: ReplicaPlan, log: ReplicaLog) throws(ZooKeeperError)
+    private static func readConfiguration(for plan: ReplicaPlan, othersServe: Bool, log: ReplicaLog)
+        throws(ZooKeeperError)
         -> ServerConfiguration?
     {
         // A write beyond the limit on a file's size then returns an error, and does not end the process.
@@ -66,7 +85,8 @@ struct DataDirectory: Sendable {
             return plan.server
         }
         let (found, setAsideIn) = try stored.start(
-            desired, logDirectory: plan.logDirectory, createsDirectory: plan.server?.createsDirectories != false)
+            desired, logDirectory: plan.logDirectory, createsDirectory: plan.server?.createsDirectories != false,
+            othersServe: othersServe)
         if let setAsideIn {
             log.tell(ServerEvent(.warning, "this replica's server has left the ensemble; its data is in \(setAsideIn)"))
         }

@@ -19,6 +19,7 @@ struct MovedDataTests {
             try await replicas.startAll()
             let before = try await DistributedLock(try #require(replicas.clients[0]), at: "/lock").withLock { $0.token }
             await replicas.stopAll()
+            replicas.configure = { $0.client.connectTimeout = .milliseconds(50) }
             let files = FileManager.default
             for index in 0..<3 {
                 let directory = replicas.directory(index)
@@ -37,9 +38,22 @@ struct MovedDataTests {
                 if remainder == .emptyFolder { try files.removeItem(atPath: folder) }
                 try files.moveItem(atPath: moved, toPath: folder)
             }
+            replicas.configure = { _ in }
             try await replicas.startAll()
             let after = try await DistributedLock(try #require(replicas.clients[0]), at: "/lock").withLock { $0.token }
             #expect(after > before)
+        }
+    }
+
+    @Test("A member that has lost only its version-2 heals while the others have a leader")
+    func lostFolder() async throws {
+        try await Replicas.run { replicas in
+            try await replicas.startAll()
+            await replicas.stop(0)
+            try FileManager.default.removeItem(atPath: replicas.directory(0) + "/version-2")
+            try await replicas.start(0)
+            try await replicas.untilReady()
+            #expect(FileManager.default.fileExists(atPath: replicas.directory(0) + "/version-2/currentEpoch"))
         }
     }
 }

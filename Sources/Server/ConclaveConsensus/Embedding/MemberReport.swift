@@ -8,7 +8,7 @@ import ConclaveWire
 /// ```
 /// int length | int 104 | 36 zeros | long id | string entry | string desired entries, separated by commas
 /// | string list | long cluster id, 0 for none | boolean isAssumed | boolean isSettled | boolean hasData
-/// | what later releases add
+/// | int count, long ancestor …, if there are any | what later releases add
 /// ```
 package struct MemberReport: Equatable, Sendable {
     /// The limit on a message's size. Two lists of the longest host names need half of it.
@@ -22,6 +22,8 @@ package struct MemberReport: Equatable, Sendable {
     /// The newest list that the sender knows to be in force.
     package var list: EnsembleConfiguration
     package var clusterID: ClusterID?
+    /// See ``HistorySummary/ancestors``.
+    package var ancestors: [ClusterID] = []
     /// See ``MemberRoster/isAssumed``.
     package var isAssumed = false
     /// Whether the sender leads or follows, and knows of no proposed list.
@@ -48,6 +50,7 @@ package struct MemberReport: Equatable, Sendable {
         writer.writeBool(isAssumed)
         writer.writeBool(isSettled)
         writer.writeBool(hasData)
+        if !ancestors.isEmpty { HistorySummary.write(ancestors: ancestors, into: &writer) }
         writer.closeLength(at: start)
         return writer.bytes
     }
@@ -70,5 +73,7 @@ package struct MemberReport: Equatable, Sendable {
         do { list = try EnsembleConfiguration(embedded: text) } catch { throw .invalid("a list of members: \(error)") }
         clusterID = ClusterID(rawValue: try reader.readInt64())
         (isAssumed, isSettled, hasData) = (try reader.readBool(), try reader.readBool(), try reader.readBool())
+        // The field is optional, so a report is valid without it.
+        ancestors = (try? HistorySummary.readAncestors(&reader)) ?? []
     }
 }

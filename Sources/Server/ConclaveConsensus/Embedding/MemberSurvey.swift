@@ -92,7 +92,8 @@ package struct MemberSurvey: Sendable {
                 let report = answer.report
                 guard report.list != list, own.isAssumed || report.list.version > list.version else { return false }
                 // A wrong entry may lead to another ensemble with the same secret.
-                return own.clusterID == nil || own.clusterID == report.clusterID
+                guard let id = own.clusterID else { return true }
+                return id == report.clusterID || report.ancestors.contains(id)
                     || report.clusterID == nil && list.member(at: answer.entry) != nil
             })
     }

@@ -117,7 +117,7 @@ struct MemberKeeper: Sendable {
         var report = MemberReport(server: server, desired: desired.entries, list: member.membership.configuration)
         (report.clusterID, report.isAssumed) = (member.history.claim.settledID, isAssumed(member))
         report.isSettled = member.server.role.hasQuorum && member.membership.pending == nil
-        report.hasData = member.log.currentEpoch > 0
+        (report.hasData, report.ancestors) = (member.log.currentEpoch > 0, member.history.greeting.ancestors)
         return report
     }
 

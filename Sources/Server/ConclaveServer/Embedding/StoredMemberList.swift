@@ -66,7 +66,8 @@ package struct StoredMemberList {
             message: "this member's data is gone from \(dataFolder), as after a move to dedicated servers, and a "
                 + "second ensemble would grant the same locks. To go back, stop the dedicated servers and move each "
                 + "one's \(FileName.versionDirectory) into a member's data directory. If the data was lost instead, "
-                + "empty \(directory). See docs/library/Embedding.md#move-to-dedicated-servers")
+                + "start the other members, or empty \(directory). See docs/library/Embedding.md#move-to-dedicated-servers"
+        )
     }
 
     /// Throws if the data has been moved away, so that no server may start here.
@@ -74,15 +75,18 @@ package struct StoredMemberList {
 
     /// Decides how the replica starts, and stores that; see `RosterStore`.
     ///
-    /// - Parameter createsDirectory: whether a missing data directory is created.
+    /// - Parameters:
+    ///   - createsDirectory: whether a missing data directory is created.
+    ///   - othersServe: whether the other members have a leader, so that missing data was lost and not moved.
     /// - Returns: the server to run with its roster, or `nil` if the replica is a client; and where the data of a
     ///   server that has left the ensemble was put, if that has just happened.
     /// - Throws: `.badConfiguration` if the directory belongs to another member or its data has been moved away, or
     ///   if its new ports overlap its old ones; and `.storageFailure`.
-    package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool) throws(ZooKeeperError)
+    package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool, othersServe: Bool)
+        throws(ZooKeeperError)
         -> (server: (EnsembleMember, MemberRoster)?, setAsideIn: String?)
     {
-        try checkNotMoved()
+        if !othersServe { try checkNotMoved() }
         if !exists { try createFolders(createsDirectory: createsDirectory) }
         var store = store(logDirectory: logDirectory)
         let start: MemberRoster.Start

@@ -123,6 +123,17 @@ struct MemberSurveyTests {
         #expect(survey.restart(from: roster, hasLeader: true) == nil)
     }
 
+    @Test("A retired member adopts the list of an ensemble that was recovered from its history")
+    func recoveredEnsemble() throws {
+        let (old, new) = (try E.list("abcde"), try E.list("abc", version: 9))
+        var (own, other) = (E.report(4, "d", wants: "abc", old), E.report(1, "a", wants: "abc", new))
+        let parent = ClusterID(random: 3)
+        (own.clusterID, other.clusterID, other.ancestors) = (parent, ClusterID(random: 8), [parent])
+        let received = try MemberReport(other.frame, in: 4..<other.frame.count)
+        #expect(
+            survey([own, received]).restart(from: MemberRoster(old, server: own.server), hasLeader: false)?.list == new)
+    }
+
     @Test("A member does not adopt the member list of another ensemble", arguments: [8, nil] as [Int64?])
     func otherEnsemble(id: Int64?) throws {
         let own = try E.list("abc")

@@ -101,9 +101,7 @@ struct Member: Sendable {
     /// Source: ClientProtocol.md, section 12.
     mutating func serveReadOnly() {
         // If the election is already decided, the server will soon serve normally.
-        guard candidacy.decision == nil, !isHealing, !history.isTreeCorrupt, history.alarm.rival == nil,
-            !history.isSuperseded
-        else { return }
+        guard candidacy.decision == nil, !isHealing, !history.isTreeCorrupt, !history.alarm.hasRival else { return }
         serve(as: .readOnly, in: nil)
         actions.log(.warning, "entering read-only mode because there is no leader")
         actions.append(.roleChanged(.readOnly))
@@ -291,34 +289,54 @@ struct Member: Sendable {
     /// - Returns: whether the other history has replaced this server's, so that it must stop serving.
     @discardableResult
     mutating func met(_ id: ClusterID?, of other: ServerID) -> Bool {
-        let greeting = elector.greeting(of: other)
-        let rival = HistoryMismatchAlarm.Rival(server: other, id: id, lastWrite: greeting?.lastWrite)
-        if let event = history.met(rival, blocksElection: isHindered(by: other), own: log.lastWrite, now: now) {
-            actions.append(.log(event))
+        let (greeting, wasSuperseded) = (elector.greeting(of: other), history.isSuperseded)
+        if let greeting { updateHistory { $0.met(greeting) } }
+        if isHindered(by: other) || history.isSuperseded { history.alarm.metRival(now: now) }
+        if id == nil, greeting?.lastWrite == nil {
+            // Apache's server does not notice the mismatch, so this server gives the advice even while it serves.
+            if history.alarm.takeError(now: now) { advise(about: other) }
+        } else if history.alarm.takeWarning(now: now) {
+            let sides = "server \(other) has \((greeting ?? .init(id: id)).label), and this server has \(summary.label)"
+            actions.log(.warning, "cluster id mismatch: \(sides): they do not vote together, and both keep their files")
         }
-        guard id != nil, let own = history.claim.settledID, let greeting, greeting.ancestors.contains(own),
-            !history.isSuperseded
-        else { return false }
-        updateHistory { $0.supersede(by: rival, epoch: greeting.knownEpoch) }
+        guard history.isSuperseded, !wasSuperseded else { return false }
         setSoundness(soundness)
         return true
     }
 
-    /// This server's greeting with its last write.
+    /// The newest write in this server's files. If they are damaged, it is the newest that `recover` would keep.
+    var lastWrite: HistorySummary.LastWrite { (soundness.isDamaged ? log.recoveredWrite : nil) ?? log.lastWrite }
+
+    /// This server's greeting, as its votes carry it.
     private var summary: HistorySummary {
         var summary = history.greeting
-        summary.lastWrite = soundness.isDamaged ? history.lastKnownWrite : log.lastWrite
+        summary.lastWrite = lastWrite
+        if soundness == .whole { summary.end = .init(epoch: log.currentEpoch, zxid: log.lastLogged) }
         return summary
     }
 
-    var advice: RecoveryAdvice {
+    private var advice: RecoveryAdvice {
         let peers = membership.otherVoters.compactMap { server in
             elector.connectedGreeting(of: server).map {
-                RecoveryAdvice.Peer(server: server, greeting: $0.greeting, hasLeader: $0.hasLeader)
+                RecoveryAdvice.Voter(server: server, summary: $0, hasLeader: $1)
             }
         }
-        let apache = membership.otherVoters.first(where: elector.hasUndescribedData)
-        return RecoveryAdvice(own: summary, peers: peers, stored: history.stored, apacheWithData: apache)
+        return RecoveryAdvice(
+            own: .init(server: options.myID, summary: summary), peers: peers, stored: history.stored,
+            successor: history.successor, undescribed: membership.otherVoters.first(where: elector.hasUndescribedData),
+            undescribedHaveQuorum: elector.machine.othersFormQuorum(where: elector.hasUndescribedData),
+            older: membership.otherVoters.first(where: elector.hasOlderData))
+    }
+
+    /// Logs the advice for the operator, if there is any.
+    /// - Parameter older: a server whose data is kept out, if that is the occasion.
+    mutating func advise(about older: ServerID? = nil) {
+        var advice = advice
+        advice.older = older ?? advice.older
+        guard let text = advice.text else { return }
+        let heading = older == nil ? "this server has no leader" : "cluster id mismatch"
+        let kind: ServerEvent.Kind = older.map(isHindered) == false ? .other : .cannotHeal
+        actions.log(.error, "\(heading) (docs/operations/Recovery.md): \(text)", kind)
     }
 
     /// Whether this server has no transaction, and is not known to have lost any in the history whose id it has.
@@ -326,9 +344,11 @@ struct Member: Sendable {
 
     /// Whether this server loses nothing by joining the history of `other`, which `conclave data recover` has begun.
     func mayJoin(_ other: HistorySummary) -> Bool {
+        var own = summary
+        if soundness.isDamaged, history.committed > lastWrite.zxid { own.lastWrite = .init(history.committed, at: nil) }
         let succession = Succession(
-            own: summary, isEmpty: isEmpty || summary.id == nil && isHealing && soundness.isDamaged,
-            hasHolders: hasHolders, knowsLeader: advice.peers.contains { $0.hasLeader && $0.greeting.id != other.id })
+            own: own, isEmpty: isEmpty || own.id == nil && soundness.isDamaged && lastWrite.zxid <= .zero,
+            hasHolders: hasHolders, knowsLeader: advice.peers.contains { $0.hasLeader && $0.summary.id != other.id })
         return succession.joins(other) { soundness == .whole && server.tree.isUnused }
     }
 
@@ -367,6 +387,7 @@ struct Member: Sendable {
         else { return }
         storage.add(.saveAcceptedEpoch(first - 1))
         actions.log(.info, "this server skips to epoch \(first), so that no fencing token is issued again")
+        if let warning = FirstEpoch.clockWarning(at: moment.wall) { actions.log(.warning, warning) }
     }
 
     // MARK: The state of the data on disk
@@ -378,25 +399,21 @@ struct Member: Sendable {
     mutating func assess(_ data: MemberData) {
         history = HistoryTracker(data, last: log.lastLogged, others: membership.otherVoters, now: now)
         elector.greeting = history.greeting
-        log.recoveredWrite = .init(log.lastLogged, at: data.recovered.snapshotTime)
+        log.recoveredWrite = data.lastIntactWrite ?? .init(log.lastLogged, at: data.recovered.snapshotTime)
         if data.history.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
-        let emptyStart =
-            " If no server has any, restore a backup (docs/operations/Recovery.md). To begin with an empty tree "
-            + "instead, stop a majority of the servers, run this command on each and start them: "
-            + data.history.command(.acceptLoss)
+        guard data.needsHistory || data.soundness == .empty && data.history.mark.hasJoined else { return }
+        history.alarm.awaitHealing(options, now: now)
         if data.needsHistory {
             elector.awaitHistory()
-            actions.log(
-                .warning, "this server has given up its copy, and waits for a voter that has data." + emptyStart)
-        } else if data.soundness == .empty, data.history.mark.hasJoined {
-            elector.beginOnlyWithAllVoters()
-            let text =
-                "this server has been a member, but its data is gone; check that its volumes are mounted. It begins no "
-                + "history until every voter has answered, because one of them may have the data."
-            actions.log(.warning, text + emptyStart)
+            return actions.log(.warning, "this server has given up its copy, and waits for a voter that has data")
         }
+        elector.beginOnlyWithAllVoters()
+        let text =
+            "this server has been a member, but its data is gone; check that its volumes are mounted. It begins no "
+            + "history until every voter has answered, because one of them may have the data"
+        actions.log(.warning, text)
     }
 
     /// Stores a promised epoch. A healing server first marks its data as incomplete, so that after a restart it does
@@ -423,5 +440,5 @@ struct Member: Sendable {
 
 extension HistorySummary {
     /// The highest epoch in which the sender knows that tokens were issued.
-    fileprivate var knownEpoch: Int64 { max(highestEpoch, Int64(max(lastWrite?.zxid ?? .zero, .zero).epoch)) }
+    var knownEpoch: Int64 { max(highestEpoch, Int64(max(lastWrite?.zxid ?? .zero, .zero).epoch)) }
 }

@@ -154,7 +154,7 @@ package struct ReplicaMachine: Sendable {
         if port == .election, keeper?.owns(link) == true {
             answered(bytes, on: link)
         } else if port == .election {
-            member.elector.report(member.delays, lastWrite: member.log.lastWrite)
+            member.elector.report(member.delays, lastWrite: member.lastWrite)
             member.elector.received(bytes, on: link, now: now)
         } else {
             role.asLeader { $0.hub.machine.received(bytes, on: link, now: now) }
@@ -322,7 +322,8 @@ package struct ReplicaMachine: Sendable {
         member.history.beginJoining(other)
         member.elector.stopVoting()
         member.actions.log(
-            .warning, "this server takes cluster id \(id) from server \(server), and loses no write by that", .healing)
+            .warning, "this server takes cluster id \(id) from server \(server), which has all of its intact data",
+            .healing)
         endRole(for: .settling)
         member.storage.add(.leaveHistory)
     }
@@ -490,7 +491,10 @@ package struct ReplicaMachine: Sendable {
         role.asLearner { $0.end(&member) }
         let learner = exchange(&role, with: next).learning?.value.machine
         if member.candidacy.designated != member.options.myID { member.earlyLinks.close(&member.actions) }
-        if learner?.hasNotReachedLeader == false { healing.lostLeader(&member) }
+        // The advice may give up data, so only time without a leader counts towards it.
+        if learner?.hasNotReachedLeader == false, member.isHealing {
+            member.history.alarm.awaitHealing(member.options, now: member.now)
+        }
         member.candidacy.ended(
             following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
         // Let new clients wait briefly, because the election usually ends sooner than a rejected client would find a
@@ -548,7 +552,7 @@ package struct ReplicaMachine: Sendable {
         let (now, wait) = (member.now, max(Self.leastReadOnlyWaitMilliseconds, member.options.tickMilliseconds))
         role = .looking(readOnlyAt: member.server.options.readOnlyMode ? now.advanced(byMilliseconds: wait) : nil)
         let (lostLeader, standsAside) = member.candidacy.enterElection(isDiskSlow: member.isTooSlowToLead, now: now)
-        member.elector.report(member.delays, lastWrite: member.log.lastWrite)
+        member.elector.report(member.delays, lastWrite: member.lastWrite)
         member.elector.start(
             zxid: member.log.lastLogged, currentEpoch: member.log.currentEpoch, lostLeader: lostLeader,
             standsAside: standsAside, now: now)
@@ -567,8 +571,7 @@ package struct ReplicaMachine: Sendable {
             member.candidacy.ended(now: now)
         }
         if healing.tick(&member) { return role = .settling }
-        guard now >= member.history.alarm.nextAlert, case let advice = member.advice else { return }
-        if let alert = member.history.alert(advice, now: now) { member.actions.append(.log(alert)) }
+        if member.history.alarm.takeAlert(now: now) { member.advise() }
     }
 
     /// Leaves read-only mode and disconnects its clients, so that they reconnect to a server that can serve them.

@@ -44,16 +44,26 @@ package struct DataOpener<D: Disk> {
         if try files.prepare() { warnings.append("this server has completed a decision that a crash had interrupted") }
         try files.checkLogs()
         let decisions = try takeDecisions()
-        if decisions.keys.contains(.continueAlone), plan.hasOtherVoters { throw try otherVotersAreListed() }
+        if decisions.keys.contains(.continueAlone), plan.hasOtherVoters {
+            // The other members would stop serving when they learn that a new history has replaced theirs.
+            throw try refusal(
+                "this server is to continue alone, but its configuration lists other voters",
+                advice: "Remove their server.N lines, or stay a member")
+        }
         if !plan.hasOtherVoters, !decisions.keys.contains(.continueAlone) {
             try refuseFormerMember(Set(decisions.keys))
         }
         if case let terms?? = decisions[.recover] {
+            if !terms.lacksLogs, decisions[.acceptLoss] == nil, let error = try files.missingLogs() {
+                throw try refusal(error.description, advice: "If the logs are lost, withdraw the recovery")
+            }
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
             try giveUp()
         } else if decisions.keys.contains(.acceptLoss) {
-            try prepareLoss(leavesEnsemble: decisions.keys.contains(.continueAlone))
+            // ``Recovery`` drops the damaged files, so the server must be able to start from the rest.
+            try StartPlan.refuse(SurvivingCopy(&files, loader: emptyLoader).problems)
+            try remember(mustSkip: true)
         }
         try noteRestore()
         let leavesEnsemble = decisions.keys.contains(.continueAlone) ? try ensembleRecord() != nil : false
@@ -89,34 +99,30 @@ package struct DataOpener<D: Disk> {
         return decisions
     }
 
-    /// Members stop serving when they learn that a new history has replaced theirs, so a server must not begin one
-    /// while it is still configured as a member.
-    private mutating func otherVotersAreListed() throws(StorageError) -> StorageError {
-        StorageError(
-            .layout, "this server is to continue alone, but its configuration lists other voters",
-            advice: "Remove their server.N lines; or, to stay a member, run: " + (try files.history().cancelCommand))
+    /// The error for a decision that does not fit the files or the configuration.
+    private mutating func refusal(_ finding: String, advice: String) throws(StorageError) -> StorageError {
+        StorageError(.layout, finding, advice: "\(advice) with this command: \(try files.history().cancelCommand)")
     }
 
-    /// Throws if a server that lists no other voter is a member whose epoch files no longer show that. It would lead
-    /// beside its ensemble.
+    /// Throws if a server that lists no other voter has been a member of an ensemble, beside which it would lead.
     private mutating func refuseFormerMember(_ decisions: Set<Decision>) throws(StorageError) {
-        let (history, givesUp) = (try files.history(), decisions.contains(.giveUp))
-        guard try files.currentEpoch() == 0 || givesUp else { return }
+        let (history, current, givesUp) = (try files.history(), try files.currentEpoch(), decisions.contains(.giveUp))
         // A crash can leave a restore without its epoch files, and a member with a promise but no current epoch.
-        if !givesUp, let record = history.record, record.deployment == .ensemble, record.met != [],
-            try max(record.epoch, files.acceptedEpoch()) > 0
-        {
-            throw history.missingVotersError
-        }
-        guard history.mark.hasJoined, !decisions.contains(.acceptLoss) else { return }
+        let epoch = try max(files.highestStoredEpoch(), history.record?.epoch ?? 0)
+        let hasMet = history.record?.met != [] && epoch > 0 || plan.member == nil && current > 0
+        let isMember = !givesUp && history.record?.deployment == .ensemble && hasMet
+        guard isMember || history.mark.hasJoined && (current == 0 || givesUp) else { return }
         var loader = emptyLoader
-        if !givesUp, try files.loadIntactPart(into: &loader).recovered.lastZxid > .zero { return }
+        let intact = try (givesUp ? MemberData() : files.loadIntactPart(into: &loader)).recovered
+        let hasData = isMember ? !intact.isBlank : intact.lastZxid > .zero
+        if hasData ? !isMember || plan.wasAgreedOn(in: loader.tree) : decisions.contains(.acceptLoss) { return }
         throw StorageError(
-            .layout,
-            "this server has been a member of an ensemble and would start without data, but its configuration lists no "
-                + "other voter",
-            advice: "Put the server.N lines back; or, to begin alone with an empty tree, run: "
-                + history.command(.acceptLoss))
+            .layout, "this server has been a member of an ensemble, and its configuration lists no other voter",
+            advice: "Put the server.N lines back; or, to "
+                + (hasData
+                    ? "leave for good and lose the writes that only the others have, stop them and run: "
+                    : "begin alone with an empty tree, run: ") + history.command(hasData ? .continueAlone : .acceptLoss)
+        )
     }
 
     private mutating func giveUp() throws(StorageError) {
@@ -129,27 +135,16 @@ package struct DataOpener<D: Disk> {
         }
     }
 
-    /// Checks that the server can start once it has dropped its damaged files, which ``Recovery`` then does.
-    private mutating func prepareLoss(leavesEnsemble: Bool) throws(StorageError) {
-        var loader = emptyLoader
-        let intact = try files.loadIntactPart(into: &loader)
-        try StartPlan.refuse(loader.problems)
-        if !leavesEnsemble, !intact.recovered.isBlank { try plan.checkVoters(of: intact, loader.tree) }
-        try remember(mustSkip: true)
-    }
-
     /// Begins a new history with the intact part of this server's files, changed as a restore would change it.
     private mutating func recover(_ terms: DecisionTerms) throws(StorageError) {
         if let member = plan.member, !member.configuration.isVoter(member.id) {
-            throw StorageError(
-                .layout, "this server is to be recovered, but it is no voter, so the others could not elect it",
-                advice: "List it as a participant in the configuration of every server; or run: "
-                    + (try files.history().cancelCommand))
+            throw try refusal(
+                "this server is to be recovered, but it is no voter, so the others could not elect it",
+                advice: "List it as a participant in the configuration of every server, or withdraw the recovery")
         }
         let copy = try SurvivingCopy(&files, loader: emptyLoader)
-        try plan.checkVoters(of: copy.found, copy.tree)
+        let (snapshot, report) = try copy.rewrite(terms, at: plan.time)
         try remember(mustSkip: false)
-        let (snapshot, report) = copy.rewrite(terms, at: plan.time)
         let id = ClusterID(random: random.next())
         let record = copy.successor(id, at: report.zxid, hasOtherVoters: plan.hasOtherVoters)
         var warning: String?
@@ -178,6 +173,7 @@ package struct DataOpener<D: Disk> {
     // MARK: Loading
 
     private mutating func load(leavesEnsemble: Bool) throws(StorageError) -> Opened {
+        let isFounder = try files.isFounder()
         var (loader, recovery) = (emptyLoader, files.recovery)
         do throws(StorageError) {
             let (store, found) =
@@ -187,19 +183,24 @@ package struct DataOpener<D: Disk> {
                     try recovery.openStandalone(into: &loader, leavesEnsemble: leavesEnsemble)
                 }
             var opened = Opened(store: store, found: found, loader: loader, tree: loader.tree)
-            guard plan.discards(found, loader.tree) else { return opened }
+            guard plan.createsDatabase || isFounder, plan.discards(found, loader.tree) else { return opened }
             try opened.store.close()
             disk(of: opened)
         } catch {
             files.disk = recovery.disk
-            guard error.isDamage, !error.message.contains("conclave data") else { throw error }
-            let command = try files.history().command(.recover)
-            throw StorageError(
-                error.code, file: error.file, offset: error.offset, error.message,
-                advice: "Otherwise restore a backup; or, to go on with the intact part of the files, run: " + command)
+            throw error.isDamage ? try withAdvice(error) : error
         }
+        // Loading has used the mark up.
+        if isFounder { try files.markAsFounder() }
         try files.setAside(awaitsHistory: false) { _ in }
         return try load(leavesEnsemble: false)
+    }
+
+    /// Adds the advice for damage that no other server can repair.
+    private mutating func withAdvice(_ error: StorageError) throws(StorageError) -> StorageError {
+        let copy = try SurvivingCopy(&files, loader: emptyLoader)
+        let advice = RecoveryAdvice.withoutPeers(intactThrough: copy.end, copy.found.history)
+        return StorageError(error.code, file: error.file, offset: error.offset, error.message, advice: advice)
     }
 
     private mutating func disk(of opened: Opened) { files.disk = opened.store.disk }
@@ -220,9 +221,11 @@ package struct DataOpener<D: Disk> {
         throws(StorageError)
     {
         warnings += opened.found.recovered.warnings
-        try plan.refuseDamage(opened.found)
+        if case .damaged(let error, _) = opened.found.soundness {
+            guard plan.hasOtherVoters else { throw try withAdvice(error) }
+            opened.found.lastIntactWrite = try SurvivingCopy(&files, loader: emptyLoader).end
+        }
         try StartPlan.refuse(opened.loader.problems)
-        if !leavesEnsemble, plan.member != nil { try plan.checkVoters(of: opened.found, opened.tree) }
         if leavesEnsemble, let parent = try ensembleRecord() { try continueAlone(after: parent) }
         if decisions.contains(.continueAlone) {
             try files.remove(paths: plan.storedLists)
@@ -236,6 +239,14 @@ package struct DataOpener<D: Disk> {
         if plan.member != nil {
             let reached = max(opened.found.epochs.current, Int64(max(opened.found.recovered.lastZxid, .zero).epoch))
             opened.found.history.record?.deriveOrigin(reached: reached)
+        }
+        if let record = opened.found.history.record, record.isBegunByServer,
+            record.ancestors.isEmpty || record.fork != nil,
+            record.origin?.epoch ?? record.epoch >= FirstEpoch.margin, let file = try files.fileOfLowEpoch()
+        {
+            warnings.append(
+                "\(file) is older than this server's history. If you have copied it here, its data may be ignored or mixed "
+                    + "with other data: stop the server, move its version-2 folders away, and copy the files again")
         }
         opened.found.history.hadWrongDigest = !opened.loader.digestMismatches.isEmpty
         warnings += opened.loader.problems.map(\.description)
@@ -277,7 +288,11 @@ package struct DataOpener<D: Disk> {
                 let known = mark.mustSkip || mark.highest > 0 ? mark.highest : nil
                 record.epoch = max(record.epoch, FirstEpoch.choose(above: known, at: plan.time))
                 try files.save(record)
-                if recovered.lastZxid == .zero { warnings.append(FirstEpoch.announcement(of: record.epoch)) }
+                if recovered.lastZxid == .zero {
+                    warnings.append(FirstEpoch.announcement(of: record.epoch, at: plan.time))
+                } else if let warning = FirstEpoch.clockWarning(at: plan.time) {
+                    warnings.append(warning)
+                }
             }
             if record.epoch > 0 {
                 try files.raiseEpochFiles(to: record.epoch)

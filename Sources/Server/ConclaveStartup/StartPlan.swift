@@ -39,32 +39,11 @@ package struct StartPlan: Sendable {
         return (member.configuration.voters + (member.pending?.voters ?? [])).contains { $0 != member.id }
     }
 
-    /// Throws if the data comes from an ensemble with several voters, and the configuration lists no other voter.
-    func checkVoters(of found: MemberData, _ tree: DataTree) throws(StorageError) {
-        guard let member else {
-            guard found.history.record?.deployment == .ensemble, found.epochs.current > 0 else { return }
-            throw found.history.missingVotersError
-        }
-        guard !hasOtherVoters, found.hasOtherVoters, !Self.wasAgreedOn(member.configuration, tree) else { return }
-        throw found.history.missingVotersError
-    }
-
-    /// Throws if the data is corrupt and the server is the only voter, which has no other server to recover from.
-    func refuseDamage(_ found: MemberData) throws(StorageError) {
-        guard !hasOtherVoters, case .damaged(let error, _) = found.soundness else { return }
-        throw StorageError(
-            error.code, file: error.file, offset: error.offset, error.finding,
-            advice: "Restore a backup; or, to continue without the lost data, run: "
-                + found.history.command(.acceptLoss))
-    }
-
     /// Whether a member's data comes from running standalone without ever storing a user's node, so that it can be set
     /// aside. Otherwise servers that were each tried out alone would have conflicting histories and could not form an
     /// ensemble.
     func discards(_ found: MemberData, _ tree: DataTree) -> Bool {
-        guard let member, member.configuration.voters.count > 1, createsDatabase, found.soundness == .whole else {
-            return false
-        }
+        guard let member, member.configuration.voters.count > 1, found.soundness == .whole else { return false }
         let wasAlone =
             found.history.record.map {
                 $0.deployment == .alone && $0.ancestors.isEmpty && found.epochs.current <= $0.epoch
@@ -84,10 +63,10 @@ package struct StartPlan: Sendable {
         }
     }
 
-    /// Returns whether `list` matches the configuration that the ensemble committed. The version alone is not enough,
+    /// Returns whether the member's list matches the configuration that the ensemble committed. The version alone is not enough,
     /// because it stays the same when an operator edits the file.
-    private static func wasAgreedOn(_ list: EnsembleConfiguration, _ tree: DataTree) -> Bool {
-        guard list.version != 0, let node = tree.find("/zookeeper/config"),
+    func wasAgreedOn(in tree: DataTree) -> Bool {
+        guard let list = member?.configuration, list.version != 0, let node = tree.find("/zookeeper/config"),
             // A node that holds no valid list proves no agreement.
             let agreed = try? EnsembleConfiguration(text: String(decoding: tree.data(of: node) ?? [], as: UTF8.self))
         else { return false }

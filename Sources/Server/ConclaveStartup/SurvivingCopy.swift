@@ -10,39 +10,33 @@ import ConclaveWire
 package struct SurvivingCopy {
     let found: MemberData
     let tree: DataTree
-    /// The last transaction that the copy has.
-    let last: HistorySummary.LastWrite
+    let problems: [LoadProblem]
+    /// The last intact transaction. Its zxid is -1 if no snapshot is intact.
+    let end: HistorySummary.LastWrite
     private let highestEpoch: Int64
+
+    /// The last write of a client. An earlier recovery that never had a quorum has added none.
+    var last: HistorySummary.LastWrite { awaitedFork?.last ?? end }
+    private var awaitedFork: HistoryFork? { found.history.record?.fork.flatMap { $0.awaitsQuorum ? $0 : nil } }
 
     /// Reads the files without changing any.
     ///
     /// - Parameter loader: an empty loader, from which the tree is built.
-    /// - Throws: `.missing` if the directory has no data.
     init<D: Disk>(_ files: inout StoppedDirectory<D>, loader: TreeLoader) throws(StorageError) {
-        var timed = TimedLoader(loader: loader)
-        found = try files.loadIntactPart(into: &timed)
-        guard found.recovered.lastZxid > .zero else {
-            throw StorageError(
-                .missing, "this server has no intact data from which the ensemble could recover",
-                advice:
-                    "Choose the server for which 'conclave data show' prints the highest zxid, or restore a backup. "
-                    + "To withdraw a decision here, run: " + found.history.cancelCommand)
-        }
-        try StartPlan.refuse(timed.loader.problems)
-        tree = timed.loader.tree
-        highestEpoch = try files.highestEpoch()
-        let record = found.history.record
-        if let fork = record?.fork, fork.awaitsQuorum {
-            last = fork.last
-        } else {
-            last = .init(found.recovered.lastZxid, at: timed.lastTime ?? found.recovered.snapshotTime)
-        }
+        var loader = loader
+        found = try files.loadIntactPart(into: &loader)
+        (tree, problems, highestEpoch) = (loader.tree, loader.problems, try files.highestEpoch())
+        end = found.lastIntactWrite ?? .init(found.recovered.lastZxid, at: nil)
     }
 
-    /// Reports what the server's next start will do to the copy. It changes no file.
-    package static func preview<D: Disk>(_ files: inout StoppedDirectory<D>, _ terms: DecisionTerms, at time: WallTime)
+    /// Reports what the server's next start will do to the copy, and notes in `terms` whether the logs are
+    /// missing. It changes no file.
+    package static func preview<D: Disk>(
+        _ files: inout StoppedDirectory<D>, _ terms: inout DecisionTerms, at time: WallTime
+    )
         throws(StorageError) -> RestoreReport
     {
+        terms.lacksLogs = try files.missingLogs() != nil
         var options = TreeOptions()
         // The server's configuration is not known here. Without extended types, TTL nodes would count as ephemeral.
         options.extendedTypes = true
@@ -50,7 +44,16 @@ package struct SurvivingCopy {
     }
 
     /// Ends all sessions, advances the numbers that were issued after this copy, and moves to a ``FirstEpoch``.
-    func rewrite(_ terms: DecisionTerms, at time: WallTime) -> (TreeSnapshot, RestoreReport) {
+    /// - Throws: `.missing` if the directory has no data.
+    func rewrite(_ terms: DecisionTerms, at time: WallTime) throws(StorageError) -> (TreeSnapshot, RestoreReport) {
+        guard end.zxid > .zero else {
+            throw StorageError(
+                .missing, "this server has no intact data from which the ensemble could recover",
+                advice:
+                    "Choose the server for which 'conclave data show' prints the highest zxid, or restore a backup. "
+                    + "To withdraw a decision here, run: " + found.history.cancelCommand)
+        }
+        try StartPlan.refuse(problems)
         let epoch = FirstEpoch.choose(above: max(highestEpoch, Int64(max(terms.above, .zero).epoch)), at: time)
         return RestoreRewriter.rewrite(tree, inEpoch: epoch, terms, at: time)
     }
@@ -62,41 +65,12 @@ package struct SurvivingCopy {
             .settled(id), hasOtherVoters ? .ensemble : .onlyVoter, epoch: Int64(zxid.epoch),
             met: hasOtherVoters ? nil : [])
         // A history that never had a quorum is unknown to the other members, so a second recovery has the same parent.
-        let earlier = parent?.fork.flatMap { $0.awaitsQuorum ? $0 : nil }
+        let earlier = awaitedFork
         record.ancestors = (earlier == nil ? parent?.ancestorsOfSuccessor : parent?.ancestors) ?? []
         record.fork = HistoryFork(
             parent: earlier == nil ? parent?.claim.settledID : earlier?.parent, last: last, awaitsQuorum: hasOtherVoters
         )
         record.isBegunByServer = true
         return record
-    }
-}
-
-/// A tree loader that also notes the time of the last transaction.
-private struct TimedLoader: RecoveryTarget {
-    var loader: TreeLoader
-    private(set) var lastTime: WallTime?
-
-    init(loader: TreeLoader) { self.loader = loader }
-
-    mutating func beginSnapshot() { loader.beginSnapshot() }
-
-    mutating func session(_ session: SessionID, timeoutMilliseconds: Int32) {
-        loader.session(session, timeoutMilliseconds: timeoutMilliseconds)
-    }
-
-    mutating func acl(key: Int64, _ acl: [ACL]) { loader.acl(key: key, acl) }
-
-    mutating func node(path: Span<UInt8>, data: Span<UInt8>?, aclKey: Int64, stat: StoredStat) -> Bool {
-        loader.node(path: path, data: data, aclKey: aclKey, stat: stat)
-    }
-
-    mutating func endSnapshot(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?) {
-        loader.endSnapshot(zxid: zxid, digest: digest)
-    }
-
-    mutating func replay(_ transaction: Transaction) {
-        loader.replay(transaction)
-        lastTime = WallTime(milliseconds: transaction.header.timeMilliseconds)
     }
 }

@@ -142,10 +142,7 @@ package struct MemberFiles<D: Disk> {
                 .corrupt, file: directory.logs, "these are the files of server \(owner), and this is server \(server)")
         }
         guard let member else { return }
-        try LogPairing.check(directory, &volume)
-        if try !volume.exists(directory.confirmedPath), try directory.logFiles(&volume).isEmpty {
-            throw StorageError(.missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them")
-        }
+        try LogPairing.checkPresence(directory, &volume)
         let found = StoredEpochs(
             accepted: try readEpoch(FileName.acceptedEpoch, &volume) ?? -1,
             current: try readEpoch(FileName.currentEpoch, &volume) ?? -1)

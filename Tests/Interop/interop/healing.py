@@ -86,7 +86,8 @@ def person():
         ensemble.launch()
         for id_ in ensemble.ids:
             alerts = wait_until(lambda: ensemble[id_].events("cannotHeal"), f"server {id_} calls for a person", PATIENCE)
-            expect(ensemble[id_].data in alerts[0]["message"], f"the alert names no data directory: {alerts[0]}")
+            expect((ensemble[3].data if id_ == 3 else "on server 3") in alerts[0]["message"],
+                   f"the alert does not name the copy of server 3: {alerts[0]}")
         expect(not any(map(ensemble.role, ensemble.ids)), "a server serves although a write is lost")
         for id_ in (1, 2):
             open(os.path.join(ensemble[id_].data, "conclave.accept-loss"), "w").close()

@@ -47,7 +47,7 @@ import Testing
         #expect(error?.code == .missing && error?.description.contains("Mount the volume") == true)
     }
 
-    @Test("A member's data is refused to a standalone server, and gets a new cluster id once its record is removed")
+    @Test("A member's data gets a new cluster id in a standalone server once its record is removed")
     func member() throws {
         var (recovery, target) = (History.recovery(SimulatedDisk()), ModelTarget())
         var store = try recovery.open(member: 1, into: &target).store
@@ -57,9 +57,6 @@ import Testing
         try store.close()
         var disk = store.disk.afterCleanEnd()
         let path = History.versionFolder + "/" + FileName.history
-        #expect(
-            #expect(throws: StorageError.self) { try alone(&disk) }?.description.contains(
-                "conclave data continue-alone") == true)
         disk.lose(path)
         let found = try alone(&disk)
         #expect(found.history.record?.claim.settledID?.rawValue ?? 7 != 7 && found.recovered.warnings.count == 1)

@@ -92,6 +92,11 @@ package struct Elector: Sendable {
         links.link(to: server) != nil && machine.greetings.undescribed.contains(server)
     }
 
+    /// Whether a connected server has no cluster id, and has data from before this server's history began.
+    package func hasOlderData(_ server: ServerID) -> Bool {
+        links.link(to: server) != nil && machine.greetings.excludes(server)
+    }
+
     /// Updates what this server's votes and pulses say about it.
     package mutating func report(_ delays: PeerHeartbeat.Delays, lastWrite: HistorySummary.LastWrite) {
         links.monitor.ownDelays = delays

@@ -24,9 +24,9 @@ struct Greetings: Sendable {
         excluded.removeAll { $0 == server }
         if own?.origin?.excludes(notification) == true { excluded.append(server) }
         undescribed.removeAll { $0 == server }
-        if notification.greeting == nil, notification.zxid > .zero { undescribed.append(server) }
         heard.removeAll { $0.server == server }
         let hasLeader = notification.state == .leading || notification.state == .following
+        if notification.greeting == nil, notification.zxid > .zero || hasLeader { undescribed.append(server) }
         served.removeAll { $0.server == server && (hasLeader || $0.id != notification.greeting?.id) }
         guard let greeting = notification.greeting else { return }
         heard.append((server, greeting, hasLeader))

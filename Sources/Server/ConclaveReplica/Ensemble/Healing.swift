@@ -7,18 +7,15 @@ import ConclaveWire
 /// Recovers the data that a server has lost or found corrupt.
 ///
 /// The server synchronises with a leader if the other servers have elected one. Otherwise it fetches the corrupt log
-/// entries from any voter. If neither works, it logs an error for the operator.
+/// entries from any voter. If neither works, the ``AdviceAlarm`` calls for the operator.
 struct Healing: Sendable {
     /// The work that is due at ``nextDeadline``.
     enum Duty {
-        /// The other servers have had no quorum for so long that the operator is needed.
-        case alert
         case ask(for: [Zxid])
         /// All missing entries have arrived, so storage can repair the log.
         case repair(StorageStep)
     }
 
-    static let alertGapMilliseconds: Int64 = 60_000
     /// The delay before the first repair request. A request makes peers read whole logs, and an existing leader is
     /// found within this time.
     private static let firstGapMilliseconds: Int64 = 500
@@ -27,11 +24,9 @@ struct Healing: Sendable {
     /// The corrupt ranges of the log that peers may be able to fill. The list is emptied after one repair attempt.
     private var holes: [LogHole] = []
     private var entries: [Zxid: [UInt8]] = [:]
-    private var nextQuestion = Instant.distantFuture
+    private(set) var nextDeadline = Instant.distantFuture
     private var questionGap = firstGapMilliseconds
-    private var nextAlert = Instant.distantFuture
 
-    var nextDeadline: Instant { min(nextQuestion, nextAlert) }
     private var missing: [Zxid] { holes.flatMap(\.zxids).filter { entries[$0] == nil } }
 
     // MARK: Events
@@ -90,18 +85,10 @@ struct Healing: Sendable {
         if member.soundness == .empty || member.elector.memory == .new { become(.whole, &member) }
     }
 
-    /// Postpones the alert after losing a leader that this server had reached, possibly in the middle of a snapshot.
-    mutating func lostLeader(_ member: inout Member) {
-        if member.isHealing { postponeAlert(member.options, now: member.now) }
-    }
-
-    /// Sends the repair requests and alerts that are due while the server has no leader.
+    /// Sends the repair requests that are due while the server has no leader.
     /// - Returns: whether storage has been asked to repair the log.
     mutating func tick(_ member: inout Member) -> Bool {
         switch member.isHealing && !member.history.isSuperseded ? tick(now: member.now) : nil {
-        case .alert:
-            let text = "this server cannot recover its data: the other servers have no quorum without it. "
-            member.actions.log(.error, text + member.advice.afterLoss, .cannotHeal)
         case .ask(let zxids) where member.candidacy.decision == nil:
             for voter in member.membership.configuration.voters { send(.wanted(zxids), to: voter, &member) }
         case .repair(let step) where member.candidacy.decision == nil:
@@ -152,38 +139,26 @@ struct Healing: Sendable {
         member.actions.log(
             level, "this server \(reason); it cannot vote until \(other)the others have brought it up to date", .healing
         )
-        begin(member.options, member.soundness, now: member.now)
+        member.history.alarm.awaitHealing(member.options, now: member.now)
+        begin(member.soundness, now: member.now)
     }
 
     private mutating func become(_ soundness: DataIntegrity, _ member: inout Member) {
-        (holes, entries, nextQuestion) = ([], [:], .distantFuture)
+        (holes, entries, nextDeadline) = ([], [:], .distantFuture)
         member.setSoundness(soundness)
     }
 
-    // MARK: The schedule of repair requests and alerts
+    // MARK: The schedule of repair requests
 
-    /// Schedules the first repair request and the alert. The alert is due after the election's longest wait for a voter
-    /// that is down.
-    mutating func begin(_ options: EnsembleOptions, _ soundness: DataIntegrity, now: Instant) {
-        postponeAlert(options, now: now)
+    /// Schedules the first repair request.
+    mutating func begin(_ soundness: DataIntegrity, now: Instant) {
         guard case .damaged(_, let holes) = soundness, !holes.isEmpty else { return }
-        (self.holes, nextQuestion) = (holes, now.advanced(byMilliseconds: questionGap))
-    }
-
-    /// Restarts the alert's timer. The alert suggests giving up data, so only time without a leader may count towards
-    /// it.
-    mutating func postponeAlert(_ options: EnsembleOptions, now: Instant) {
-        nextAlert = now.advanced(byMilliseconds: options.initMilliseconds)
-            .advanced(byMilliseconds: options.initMilliseconds / 10).advanced(byMilliseconds: options.syncMilliseconds)
+        (self.holes, nextDeadline) = (holes, now.advanced(byMilliseconds: questionGap))
     }
 
     mutating func tick(now: Instant) -> Duty? {
-        if now >= nextAlert {
-            nextAlert = now.advanced(byMilliseconds: Self.alertGapMilliseconds)
-            return .alert
-        }
-        guard now >= nextQuestion else { return nil }
-        nextQuestion = now.advanced(byMilliseconds: questionGap)
+        guard now >= nextDeadline else { return nil }
+        nextDeadline = now.advanced(byMilliseconds: questionGap)
         questionGap = min(2 * questionGap, Self.longestGapMilliseconds)
         let wanted = Array(missing.prefix(RepairMessage.countLimit))
         return wanted.isEmpty ? .repair(.fillHoles(holes, entries)) : .ask(for: wanted)
@@ -196,7 +171,7 @@ struct Healing: Sendable {
         for entry in found where entry.bytes.count <= room && missing.remove(entry.zxid) != nil {
             entries[entry.zxid] = entry.bytes
             room -= entry.bytes.count
-            (nextQuestion, questionGap) = (now, Self.firstGapMilliseconds)
+            (nextDeadline, questionGap) = (now, Self.firstGapMilliseconds)
         }
     }
 }

@@ -9,7 +9,8 @@ struct HistoryTracker: Sendable {
     /// The record that was last read from or handed to storage; `nil` if there is none.
     private var saved: HistoryRecord?
     private var record = HistoryRecord(.unnamed, .ensemble, met: nil)
-    private var committed = Zxid.zero
+    /// The last transaction that is known to be committed, even if corrupt files no longer hold it.
+    private(set) var committed = Zxid.zero
     private var noted = Zxid.zero
     private var nextNote = Instant.start
     /// When this server last had a quorum. It may have had one until just before it started.
@@ -26,7 +27,7 @@ struct HistoryTracker: Sendable {
     /// The recovered history that this server joins as soon as storage has set its own files aside.
     private(set) var joining: HistorySummary?
 
-    private(set) var alarm = HistoryMismatchAlarm()
+    var alarm = AdviceAlarm()
     var floor = EpochFloor()
 
     private static let noteGapMilliseconds: Int64 = 1_000
@@ -51,7 +52,7 @@ struct HistoryTracker: Sendable {
         }
         let isRecorded = found == stored.record && found != nil && data.soundness == .whole
         if !isRecorded, !wasAlone, data.soundness != .empty { mayHaveMet(others) }
-        if isSuperseded { alarm.alertSoon(now: now) }
+        if isSuperseded { alarm.metRival(now: now) }
     }
 
     // MARK: The record
@@ -62,7 +63,8 @@ struct HistoryTracker: Sendable {
             id: claim.settledID, hadOneVoter: record.deployment != .ensemble || awaitsQuorum, met: record.met)
         // A recovered history replaces its parent only once it has a quorum.
         if !awaitsQuorum { greeting.ancestors = record.ancestors }
-        (greeting.highestEpoch, greeting.fork, greeting.origin) = (floor.highest, record.fork, record.origin)
+        (greeting.fork, greeting.origin) = (record.fork, record.origin)
+        greeting.highestEpoch = max(floor.highest, record.rivalEpoch)
         return greeting
     }
 
@@ -135,12 +137,13 @@ struct HistoryTracker: Sendable {
     // MARK: Other histories
 
     /// Whether the operator has replaced this history by another, so that its data are stale.
-    var isSuperseded: Bool { record.successor != nil }
+    var isSuperseded: Bool { successor != nil }
+    var successor: ClusterID? { record.successor }
 
-    /// - Parameter epoch: the epoch that the other history has reached.
-    mutating func supersede(by rival: HistoryMismatchAlarm.Rival, epoch: Int64) {
-        (record.successor, record.successorEpoch) = (rival.id, epoch)
-        alarm.alertNow(about: rival)
+    /// Records how far the tokens of another history have come, and whether that history has replaced this one.
+    mutating func met(_ other: HistorySummary) {
+        record.rivalEpoch = max(record.rivalEpoch, other.knownEpoch)
+        if let own = claim.settledID, other.ancestors.contains(own) { record.successor = successor ?? other.id }
     }
 
     mutating func beginJoining(_ other: HistorySummary) { joining = other }
@@ -158,39 +161,6 @@ struct HistoryTracker: Sendable {
         // The recovered member skips epochs above those that this server reports.
         if id != nil { floor.adopted(0) }
         return other
-    }
-
-    /// The last write of corrupt files, as far as it is known to be committed.
-    var lastKnownWrite: HistorySummary.LastWrite { .init(committed, at: nil) }
-
-    /// Records a server with a different history, and returns a rate-limited message for the operator.
-    mutating func met(
-        _ rival: HistoryMismatchAlarm.Rival, blocksElection: Bool, own last: HistorySummary.LastWrite, now: Instant
-    )
-        -> ServerEvent?
-    {
-        let isWarningDue = alarm.met(rival, blocksElection: blocksElection, now: now)
-        // Apache's server neither describes its history nor notices the mismatch, so only this server can give advice.
-        if rival.id == nil, rival.lastWrite == nil {
-            guard alarm.takeAdvice(now: now) else { return nil }
-            let advice = RecoveryAdvice.onOlderData(of: rival.server, own: last, stored)
-            return ServerEvent(.error, "cluster id mismatch: " + advice, blocksElection ? .cannotHeal : .other)
-        }
-        guard isWarningDue else { return nil }
-        let own = claim.settledID?.description ?? "none"
-        return ServerEvent(
-            .warning,
-            "cluster id mismatch: \(rival), and this server has \(own) (\(last)): they do not vote together, and both keep their files"
-        )
-    }
-
-    /// Returns a periodic error with advice for the operator while a history mismatch leaves this server without a
-    /// leader.
-    mutating func alert(_ advice: RecoveryAdvice, now: Instant) -> ServerEvent? {
-        alarm.called(now: now)
-        return advice.onMismatch(successor: record.successor).map {
-            ServerEvent(.error, "this server has no leader: " + $0, .cannotHeal)
-        }
     }
 
     // MARK: The committed zxid

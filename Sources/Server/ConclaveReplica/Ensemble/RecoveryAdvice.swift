@@ -2,164 +2,156 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Tells the operator of a member without a leader what to do. It advises giving up a copy only while a connected
-/// server has another one.
-struct RecoveryAdvice {
-    /// Another voter that is connected now.
-    struct Peer {
+/// Tells the operator what to do, from what a member has and what it has heard. All members that have heard each other
+/// advise keeping the same copy, and every command comes with what it would lose.
+package struct RecoveryAdvice {
+    /// This server, or another voter that is connected now and describes its history.
+    struct Voter {
         let server: ServerID
-        let greeting: HistorySummary
+        let summary: HistorySummary
         /// Whether the voter leads or follows.
-        let hasLeader: Bool
+        var hasLeader = false
     }
 
-    private static let page = "See docs/operations/Recovery.md"
-
-    let own: HistorySummary
-    let peers: [Peer]
+    let own: Voter
+    let peers: [Voter]
     let stored: StoredHistory
-    /// A connected voter that has data and sends no greeting, so that `conclave data recover` cannot be run there.
-    var apacheWithData: ServerID?
+    /// The history that has replaced this server's.
+    var successor: ClusterID?
+    /// A connected voter that has data and does not describe it, as Apache's servers do.
+    var undescribed: ServerID?
+    /// Whether such voters form a quorum.
+    var undescribedHaveQuorum = false
+    /// A voter without a cluster id whose data precedes this server's ``HistoryOrigin``.
+    var older: ServerID?
 
-    private var giveUpHere: String { "stop this server, run this command and start it: \(stored.command(.giveUp))" }
-    private var acceptLossHere: String {
-        "stop this server, run this command and start it: \(stored.command(.acceptLoss))"
-    }
-    private var recoverHere: String { "stop this server, run this command and start it: \(stored.command(.recover))" }
+    private var copies: [Voter] { ([own] + peers).filter(\.summary.hasData) }
 
-    /// The advice for a server that has lost data and finds no leader.
-    var afterLoss: String {
-        let start = "Start the servers that are down. If their data is gone for good, acknowledged writes may be lost. "
-        let copies = peers.map(\.greeting).filter(\.hasData)
-        let differsFromApache = apacheWithData != nil && copies.contains(where: \.hadOneVoter)
-        guard Set(copies.compactMap(\.copy.id)).count < 2, !differsFromApache else {
-            return start
-                + "The servers that answer have different histories, so choose one as their logs say. \(Self.page)"
+    /// The advice, or `nil` if the server only needs the others to come back. A command to copy stands at the end.
+    var text: String? {
+        let mine = own.summary
+        if let older {
+            return "server \(older) has no cluster id, and has data from before this server's history began. They do "
+                + "not vote together, and both keep their files. Do not start Apache's server on this server's files. "
+                + "To go on with the data of server \(older), and lose this history (\(mine.lastText)), stop all "
+                + "servers that log this error, run this command on each and start them: " + stored.command(.giveUp)
         }
-        let newest = peers.filter { $0.greeting.hasData }.max { $1.greeting.isNewer(than: $0.greeting) }
-        if let newest, !own.isNewer(than: newest.greeting), let last = newest.greeting.copy.last {
-            return start + "Of the servers that answer, server \(newest.server) has the newest data (\(last)). "
-                + "To go on with it, run 'conclave data recover' on server \(newest.server) and restart it. \(Self.page)"
+        let rivals = peers.filter { $0.summary.isRival(of: mine) && ($0.summary.hasData || $0.hasLeader) }
+        let needsData = !mine.isWhole || !mine.hasData
+        guard needsData || successor != nil || !rivals.isEmpty || mine.awaitsQuorum else { return nil }
+        // An empty server may try to follow a candidate that will never lead.
+        let settled = peers.filter { $0.hasLeader && ($0.summary.id != nil || $0.summary.hasData) }
+        if undescribedHaveQuorum || settled.contains(where: { !$0.summary.isRival(of: mine) }) {
+            guard successor == nil else { return "the others go on without it. To rejoin them, " + giveUpHere }
+            return "the others can serve without it, and it joins them by itself. If it does not, check the network"
         }
-        if let apacheWithData {
-            return start
-                + "Server \(apacheWithData) has data, but no cluster id (docs/operations/Recovery.md). To elect "
-                + "the server with the newest data, keep server \(apacheWithData) running, and \(acceptLossHere)"
+        if let leader = settled.first(where: { $0.summary.hasData || !mine.hasData }) {
+            return choice(against: leader)
         }
-        guard own.hasData else {
-            return start + "No server that answers has any data, so restore a backup (docs/operations/Recovery.md). To "
-                + "begin with an empty tree instead, as a new ensemble does, stop a majority of the servers, run this "
-                + "command on each and start them: " + stored.command(.acceptLoss)
+        // A recovered copy gets no quorum while another copy has later writes, so it is no candidate.
+        let candidates = copies.filter { copy in
+            !copy.summary.awaitsQuorum || !copies.contains { copy.summary.fork.map($0.summary.hasWrites) == true }
         }
-        return start + "No server that answers has newer data than this one (docs/operations/Recovery.md). To go on "
-            + "with the intact part of its files, \(recoverHere)"
-    }
-
-    /// The advice for a server whose ``HistoryOrigin`` excludes the data of `server`.
-    static func onOlderData(of server: ServerID, own: HistorySummary.LastWrite, _ stored: StoredHistory) -> String {
-        "server \(server) has no cluster id, and has data from before this server's history began. They do not vote "
-            + "together, and both keep their files. Do not start Apache's server on this server's files. If you need "
-            + "this server's data (\(own)), see docs/operations/Recovery.md. To go on with the data of server "
-            + "\(server), stop all servers that log this error, run this command on each and start them: "
-            + stored.command(.giveUp)
-    }
-
-    /// The advice for a mismatch in which this server or another voter has data, but no cluster id.
-    private var onMissingID: String? {
-        if let older = peers.first(where: { own.origin?.excludes($0.greeting) == true }), let last = own.lastWrite {
-            return Self.onOlderData(of: older.server, own: last, stored)
-        }
-        let newer = peers.filter { $0.greeting.origin?.excludes(own) == true }.map { "server \($0.server)" }
-        guard !newer.isEmpty else { return nil }
-        return "its data (\(own.lastText)) has no cluster id, and is from before the history of "
-            + "\(newer.joined(separator: " and ")) began (docs/operations/Recovery.md). To keep this data, run 'conclave "
-            + "data give-up' on each server that has that history. To join that history instead, \(giveUpHere)"
-    }
-
-    /// The advice for a server whose history differs from that of other voters.
-    /// - Parameter successor: the history that has replaced this server's, if any.
-    func onMismatch(successor: ClusterID?) -> String? {
-        // An empty server that waits for a recovered member has no copy to choose.
-        guard own.hasData || successor != nil || peers.contains(where: \.hasLeader) else { return nil }
-        let rivals = peers.filter {
-            $0.greeting.id != nil && $0.greeting.id != own.id && ($0.greeting.hasData || $0.hasLeader)
-        }
-        let newest = rivals.max { $1.greeting.isNewer(than: $0.greeting) }
-        guard let ownID = own.id, let rival = rivals.first(where: \.hasLeader) ?? newest, let id = rival.greeting.id
-        else {
-            if let onMissingID { return onMissingID }
-            if own.fork?.awaitsQuorum == true {
-                return
-                    "it was recovered, and waits for members that had newer writes or a leader. Start the servers that are "
-                    + "down. If they are gone for good, restart this server. \(Self.page)"
+        let isDivided = copies.contains { one in copies.contains { $0.summary.divergesFrom(one.summary) } }
+        if isDivided || candidates.isEmpty && !copies.isEmpty {
+            guard mine.hasData, let rival = rivals.max(by: { $1.summary.outranks($0.summary) }) else {
+                return "the servers that answer have different histories, so choose one as their logs say"
             }
-            if successor != nil, peers.contains(where: { $0.hasLeader && $0.greeting.id == own.id }) {
-                return
-                    "another history has replaced its history, but no server that answers has that one, and the others "
-                    + "have a leader in the old one (docs/operations/Recovery.md). If the other history is gone for "
-                    + "good and this server is to rejoin them, stop it, run this command and start it: "
-                    + stored.command(.acceptLoss)
-            }
-            return successor.map {
-                "the history with cluster id \($0) has replaced its history, and no server that answers has that one. "
-                    + "Start the servers that are down (docs/operations/Recovery.md). If that history is gone for "
-                    + "good, choose the server with the newest data. If that is this one, \(recoverHere)"
-            }
+            return choice(against: rival)
         }
-        let sides =
-            "its cluster id is \(ownID) (\(own.lastText)), and server \(rival.server) has cluster id \(id) "
-            + "(\(rival.greeting.lastText)). "
-        guard rival.greeting.hasData || !own.hasData else {
-            return sides
-                + "That history has no transaction (docs/operations/Recovery.md). To replace it with this one, "
-                + recoverHere
+        if let recovered = candidates.first(where: { $0.summary.awaitsQuorum && $0.summary.isWhole }) {
+            // Corrupt files can prove later writes than they hold, and their server does not join by itself then.
+            if !mine.isWhole, recovered.summary.isRival(of: mine) { return choice(against: recovered) }
+            return "server \(recovered.server) was recovered, and waits for the members that have had a leader or "
+                + "newer writes. Start the servers that are down. If they are gone for good, restart that server"
         }
-        // Copies that have diverged can each have the later write, one by its zxid and one by its time.
-        let hasNewerWrites = rival.greeting.fork.map(own.hasWrites) == true
-        let lacksWrites = own.fork.map { $0.awaitsQuorum && rival.greeting.hasWrites(after: $0) } == true
-        if hasNewerWrites, !lacksWrites, !rival.hasLeader {
-            return sides
-                + "Server \(rival.server) was recovered from a copy that lacks this server's newest writes, so "
-                + "this server does not follow it (docs/operations/Recovery.md). To keep those writes, \(recoverHere)"
+        var reason = "the others have no quorum without its data, which is missing or incomplete"
+        if !needsData { reason = "the others have begun a history without any transaction" }
+        if let successor { reason = "cluster id \(successor) has replaced its history, but no server offers that data" }
+        if candidates.count < copies.count {
+            reason = "a recovered copy lacks the newest writes, so the server that has them does not follow it"
         }
-        if lacksWrites, !hasNewerWrites, !rival.hasLeader {
-            return sides
-                + "Server \(rival.server) has newer writes than the copy from which this server was recovered. "
-                + "To keep them, run 'conclave data recover' on server \(rival.server) and restart it. \(Self.page)"
+        return reason + ". Start the servers that are down, and check that all volumes are mounted. If the missing "
+            + "data is gone for good, " + recovery(from: candidates.max { $1.isNewer(than: $0) })
+    }
+
+    /// The advice for a damaged server that does not start, and so hears no other.
+    package static func withoutPeers(intactThrough last: HistorySummary.LastWrite, _ stored: StoredHistory) -> String {
+        "Otherwise restore a backup; or, to "
+            + (last.zxid > .zero
+                ? "go on with the intact data (\(last)) and lose all later writes, run: " + stored.command(.recover)
+                : "lose everything and begin with an empty tree, run: " + stored.command(.giveUp))
+    }
+
+    private func recovery(from newest: Voter?) -> String {
+        if let undescribed {
+            return "compare 'conclave data show' on all servers, because server \(undescribed) does not report its "
+                + "data. Stop the one with the highest zxid, run 'conclave data recover' there, which loses all later "
+                + "writes, and start Conclave on its files"
         }
-        let keepOwn = "To keep this history, run 'conclave data give-up' on each server that has \(id). \(Self.page)"
-        if own.ancestors.contains(id) || own.fork?.awaitsQuorum == true && own.fork?.parent == id && !rival.hasLeader {
-            return sides + "This history replaces that one. " + keepOwn
+        guard let newest else {
+            return "restore a backup, because no server that answers has any. To lose everything and begin with an "
+                + "empty tree, as a new ensemble does, stop a majority of the servers, run this command on each and "
+                + "start them: " + stored.command(.acceptLoss)
         }
-        // The operator has chosen a recovered history, whatever the times say.
-        if !rival.hasLeader, successor != id, rival.greeting.fork == nil, own.isNewer(than: rival.greeting) {
-            return sides
-                + "Start the servers that are down. The later write does not show which history you need, because "
-                + "servers that have lost their data may have begun a new one. " + keepOwn
+        let loss = "go on with the newest copy (\(newest.summary.lastText)) and lose all later writes: "
+        guard newest.server != own.server else { return loss + here(.recover) }
+        return loss + "run 'conclave data recover' on server \(newest.server) while it is stopped"
+    }
+
+    /// The advice for two histories, of which the operator can keep only one.
+    private func choice(against rival: Voter) -> String {
+        let (mine, theirs) = (own.summary, rival.summary)
+        let sides = "it has \(mine.label), and server \(rival.server) has \(theirs.label). "
+        let doubt = "Start the servers that are down, and find out which history has the data that you need. "
+        let isStale = theirs.replaces(mine) || successor == theirs.id
+        if mine.replaces(theirs) || !isStale && !rival.hasLeader && mine.hasData && mine.outranks(theirs) {
+            return sides + (mine.replaces(theirs) ? "This history has replaced that one. " : doubt)
+                + "To keep this one, and lose every write that only the other has, run 'conclave data give-up' on each "
+                + "server that has the other"
         }
-        let state =
-            if hasNewerWrites {
-                "That history was recovered from a copy that lacks this server's newest writes, so this server does not follow it"
-            } else if successor == id {
-                "That history has replaced this one, so this copy is stale. Give all servers the same list"
-            } else {
-                rival.hasLeader ? "That history has a leader" : "Start the servers that are down"
-            }
-        return sides + "\(state). If this server has the data that you need, see docs/operations/Recovery.md. To join "
-            + "\(id) instead, \(giveUpHere)"
+        let stale = "That history has replaced this one, so this copy is stale and this server does not follow it. "
+        return sides + (rival.hasLeader ? "That history has a leader. " : "") + (isStale ? stale : doubt)
+            + "To join that history, " + giveUpHere
+    }
+
+    private var giveUpHere: String { "and lose every write that only this copy has, " + here(.giveUp) }
+
+    private func here(_ decision: Decision) -> String {
+        "stop this server, run this command and start it: " + stored.command(decision)
     }
 }
 
-extension HistorySummary {
-    fileprivate var hasData: Bool { copy.last.map { $0.zxid > .zero } ?? (id != nil) }
-    fileprivate var lastText: String { copy.last?.description ?? "last zxid unknown" }
+extension RecoveryAdvice.Voter {
+    /// Compares two copies of one history. The server id breaks a tie, so that all servers name the same copy.
+    fileprivate func isNewer(than other: Self) -> Bool { (summary.zxid, server) > (other.summary.zxid, other.server) }
+}
 
-    /// Compares copies of one history by their last zxids, and copies of two histories by the times of their last writes.
-    fileprivate func isNewer(than other: HistorySummary) -> Bool {
-        guard let last = copy.last, let theirs = other.copy.last else { return false }
-        guard copy.id != other.copy.id, let time = last.time, let otherTime = theirs.time else {
-            return last.zxid > theirs.zxid
+extension HistorySummary {
+    fileprivate var zxid: Zxid { copy.last?.zxid ?? .zero }
+    fileprivate var hasData: Bool { copy.last == nil ? id != nil : zxid > .zero }
+    fileprivate var awaitsQuorum: Bool { fork?.awaitsQuorum == true }
+    fileprivate var lastText: String { copy.last?.description ?? "last zxid unknown" }
+    var label: String { (id.map { "cluster id \($0)" } ?? "no cluster id") + " (\(lastText))" }
+    /// Whether the server has loaded all of its files, and misses nothing in them.
+    var isWhole: Bool { end != nil }
+
+    fileprivate func replaces(_ other: Self) -> Bool { other.id.map(ancestors.contains) == true }
+
+    fileprivate func isRival(of other: Self) -> Bool {
+        other.id == nil ? origin?.excludes(other) == true : id != nil && id != other.id
+    }
+
+    fileprivate func divergesFrom(_ other: Self) -> Bool { isRival(of: other) && copy.id != other.copy.id }
+
+    /// Orders histories without a leader. One that the operator has recovered comes first, and then the later write.
+    fileprivate func outranks(_ other: Self) -> Bool {
+        // Data without a cluster id is Apache's, and the servers of the other history offer to give way to it.
+        guard id != nil else { return true }
+        guard (fork == nil) == (other.fork == nil) else { return fork != nil }
+        if let time = copy.last?.time?.milliseconds, let theirs = other.copy.last?.time?.milliseconds, time != theirs {
+            return time > theirs
         }
-        return time.milliseconds > otherTime.milliseconds
+        return (zxid, id?.rawValue ?? 0) > (other.zxid, other.id?.rawValue ?? 0)
     }
 }

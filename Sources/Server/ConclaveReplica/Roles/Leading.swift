@@ -131,7 +131,9 @@ struct Leading: Sendable {
             member.updateHistory()
             member.serve(as: .leader, in: epoch)
             refreshView(&member)
-            if beginsHistory { member.actions.log(.warning, FirstEpoch.announcement(of: epoch)) }
+            if beginsHistory {
+                member.actions.log(.warning, FirstEpoch.announcement(of: epoch, at: member.moment.wall))
+            }
             member.actions.log(.info, "this server leads epoch \(epoch)", .leading)
             member.actions.append(.roleChanged(.leader))
         case .synchronised(let link, let id):

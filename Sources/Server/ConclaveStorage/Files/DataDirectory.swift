@@ -58,10 +58,10 @@ struct DataDirectory: Sendable {
         }
     }
 
-    /// Returns the first zxid of each log file, oldest first.
+    /// Returns the first zxid of each log file, oldest first. A missing folder has none.
     func logFiles<D: Disk>(_ volume: inout Volume<D>) throws(StorageError) -> [Zxid] {
         var zxids: [Zxid] = []
-        for name in try volume.list(logs) {
+        for name in try volume.exists(logs) ? volume.list(logs) : [] {
             guard let zxid = FileName.logZxid(name) else { continue }
             // The rest of the module identifies a log by its zxid, so only the canonical spelling is allowed.
             guard name == FileName.log(zxid) else {

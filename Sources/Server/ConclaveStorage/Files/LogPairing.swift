@@ -12,6 +12,7 @@ struct LogPairing {
     private static let magic: Int64 = 0x434E_434C_4C4F_4753
     /// Each path has at most 4,096 bytes.
     private static let byteLimit = 12_288
+    private static let mountAdvice = "Mount the volume of the logs, and check dataLogDir"
 
     /// A random number that identifies the folder of snapshots.
     private let owner: Int64
@@ -42,9 +43,16 @@ struct LogPairing {
         guard (theirs?.moves ?? -1) < own.moves, try directory.logFiles(&volume).isEmpty else { return }
         throw StorageError(
             .missing, file: directory.logs, "no log is here; the logs of \(directory.root) were last in \(own.path)",
-            advice:
-                "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
-                + Decision.acceptLoss.command(for: directory))
+            advice: mountAdvice)
+    }
+
+    /// Like ``check(_:_:)``, for files that must have logs or their mark even if no place is recorded.
+    static func checkPresence<D: Disk>(_ directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) {
+        try check(directory, &volume)
+        guard try !volume.exists(directory.confirmedPath), try directory.logFiles(&volume).isEmpty else { return }
+        throw StorageError(
+            .missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them",
+            advice: mountAdvice)
     }
 
     /// Whether the folder of logs is the one that this record names.

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Whether an ensemble member's disk still holds every epoch and transaction that the member has acknowledged.
 package enum DataIntegrity: Equatable, Sendable {
@@ -26,6 +27,8 @@ package struct MemberData: Sendable {
     /// The operator has discarded this server's data in favour of another server's, so this server must not begin a new
     /// history.
     package var needsHistory = false
+    /// The end of the intact part of damaged files.
+    package var lastIntactWrite: HistorySummary.LastWrite?
     package var history = StoredHistory()
 
     package init() {}

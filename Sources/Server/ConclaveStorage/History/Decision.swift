@@ -21,10 +21,6 @@ package enum Decision: String, CaseIterable, Sendable {
     /// Whether one start cannot carry out both decisions.
     package func excludes(_ other: Decision) -> Bool { self != other && self != .acceptLoss && other != .acceptLoss }
 
-    func command(for directory: DataDirectory) -> String {
-        "conclave data \(rawValue) \(PathText.quoted(directory.root))"
-    }
-
     func path(in directory: DataDirectory) -> String { PathText.join(directory.root, fileName) }
 
     func isPending<D: Disk>(in directory: DataDirectory, _ volume: inout Volume<D>) throws(StorageError) -> Bool {
@@ -43,7 +39,8 @@ package enum Decision: String, CaseIterable, Sendable {
 ///
 /// ```
 /// "CNCLDCSN" | int version, 1 | long cluster id, 0 for none | long current epoch | long above | long margin
-/// | long deadline, 0 for none | int count | string id path … | int Adler-32 of the bytes before
+/// | long deadline, 0 for none | int count | string id path … | boolean lacksLogs, optional
+/// | int Adler-32 of the bytes before
 /// ```
 package struct DecisionTerms: Equatable, Sendable {
     private static let magic: Int64 = 0x434E_434C_4443_534E
@@ -60,6 +57,8 @@ package struct DecisionTerms: Equatable, Sendable {
     package var deadline: WallTime?
     /// The subtrees whose counters issue unique ids.
     package var idPaths: [NodePath] = []
+    /// Whether the operator was told that the logs are missing. If not, their volume may only be unmounted at the start.
+    package var lacksLogs = false
 
     package init() {}
 
@@ -81,6 +80,7 @@ package struct DecisionTerms: Equatable, Sendable {
             for _ in 0..<max(0, try reader.readInt32()) {
                 terms.idPaths.append(NodePath(utf8: try reader.readBuffer() ?? []))
             }
+            if reader.remaining > 0 { terms.lacksLogs = try reader.readBool() }
             return (0...Int64(Int32.max)).contains(terms.margin) ? terms : nil
         }
     }
@@ -91,6 +91,7 @@ package struct DecisionTerms: Equatable, Sendable {
             writer.writeInt64(deadline?.milliseconds ?? 0)
             writer.writeInt32(Int32(idPaths.count))
             for path in idPaths { writer.writeBuffer(path.utf8) }
+            if lacksLogs { writer.writeBool(true) }
         }
     }
 }

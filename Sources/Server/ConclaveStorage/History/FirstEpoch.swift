@@ -24,8 +24,17 @@ package enum FirstEpoch {
     }
 
     /// The warning that announces a history which begins without data.
-    package static func announcement(of epoch: Int64) -> String {
+    package static func announcement(of epoch: Int64, at time: WallTime) -> String {
         "this server begins a new history with an empty tree, and with fencing tokens above \(epoch << 32); if this is "
             + "not the first start, the earlier data is missing: see docs/operations/Recovery.md"
+            + (clockWarning(at: time).map { "; " + $0 } ?? "")
+    }
+
+    /// Returns a warning if the clock lies before this release, or more than 20 years after it.
+    package static func clockWarning(at time: WallTime) -> String? {
+        let day = CalendarDay(second: time.milliseconds / 1_000)
+        guard day.number < Release.day.number || day.year > Release.day.year + 20 else { return nil }
+        return "check the clock, which shows the year \(day.year) to a release of \(Release.date): fencing tokens are "
+            + "taken from it, so an early clock can repeat them and a late one leaves them too high for good"
     }
 }

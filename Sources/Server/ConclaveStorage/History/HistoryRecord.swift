@@ -15,7 +15,7 @@ import ConclaveWire
 ///     trail    see ``EpochHistory``
 ///     long     the id of the successor, 0 for none     ┐ optional; earlier releases
 ///     ids      see ``HistorySummary/ancestors``       ┘ ignore both
-///     int      the successor's epoch                   ┐
+///     int      the highest epoch of another history    ┐
 ///     boolean  whether a server has begun the history  │ optional, as above
 ///     long     the id of the backup's history, or 0    │
 ///     fork     see ``HistoryFork``                     ┘
@@ -45,8 +45,8 @@ package struct HistoryRecord: Equatable, Sendable {
     package var ancestors: [ClusterID] = []
     /// The history that has replaced this one. While it is set, the server does not serve until the operator decides.
     package var successor: ClusterID?
-    /// The epoch that the successor had reached. Tokens must rise above it if the operator returns to this history.
-    package var successorEpoch: Int64 = 0
+    /// The highest epoch that was heard from another history. Tokens must rise above it if this one is recovered.
+    package var rivalEpoch: Int64 = 0
     /// Whether a server is known to have begun this history. Its epoch may then lie as far above an unrelated backup as
     /// the epoch of a restore from that backup would.
     package var isBegunByServer = false
@@ -105,7 +105,7 @@ package struct HistoryRecord: Equatable, Sendable {
         record.successor = ClusterID(rawValue: try reader.readInt64())
         record.ancestors = try HistorySummary.readAncestors(&reader)
         guard reader.remaining > 0 else { return record }
-        (record.successorEpoch, record.isBegunByServer) = (Int64(try reader.readInt32()), try reader.readBool())
+        (record.rivalEpoch, record.isBegunByServer) = (Int64(try reader.readInt32()), try reader.readBool())
         record.restoredFrom = ClusterID(rawValue: try reader.readInt64())
         record.fork = try HistoryFork.read(&reader)
         record.origin = try HistoryOrigin.read(&reader)
@@ -126,12 +126,12 @@ package struct HistoryRecord: Equatable, Sendable {
             HistorySummary.write(met, into: &writer)
             trail.encode(into: &writer)
             let hasThirdPart =
-                successorEpoch > 0 || isBegunByServer || restoredFrom != nil || fork != nil || origin != nil
+                rivalEpoch > 0 || isBegunByServer || restoredFrom != nil || fork != nil || origin != nil
             guard successor != nil || !ancestors.isEmpty || hasThirdPart else { return }
             writer.writeInt64(successor?.rawValue ?? 0)
             HistorySummary.write(ancestors: ancestors, into: &writer)
             guard hasThirdPart else { return }
-            writer.writeInt32(Int32(clamping: successorEpoch))
+            writer.writeInt32(Int32(clamping: rivalEpoch))
             writer.writeBool(isBegunByServer)
             writer.writeInt64(restoredFrom?.rawValue ?? 0)
             HistoryFork.write(fork, into: &writer)

@@ -28,17 +28,10 @@ package struct StoredHistory: Sendable {
     package var keptIn: String { directory.folders.map(DataDirectory.replaced).joined(separator: " and ") }
 
     /// The shell command with which the operator makes a decision about this data directory.
-    package func command(_ decision: Decision) -> String { decision.command(for: directory) }
+    package func command(_ decision: Decision) -> String {
+        "conclave data \(decision.rawValue) \(PathText.quoted(directory.root))"
+    }
 
     /// The shell command with which the operator withdraws the decisions about this data directory.
     package var cancelCommand: String { "conclave data cancel " + PathText.quoted(directory.root) }
-
-    /// The error for a member's files that are started without the other voters.
-    package var missingVotersError: StorageError {
-        StorageError(
-            .layout, file: directory.snapshots,
-            "these are the files of a member of an ensemble, and the configuration lists no other voter",
-            advice: "Put the server.N lines back; or, to continue alone permanently, stop the other members and run: "
-                + command(.continueAlone))
-    }
 }

@@ -74,6 +74,9 @@ package struct LiveDataReader<D: Disk> {
         let names = try volume.list(directory.snapshots)
         record = names.contains(FileName.history) ? try HistoryRecord.read(in: directory.snapshots, &volume) : nil
         if names.contains(FileName.logPlace) { try LogPairing.check(directory, &volume) }
+        guard try volume.exists(directory.logs) else {
+            throw StorageError(.missing, file: directory.logs, "this folder of logs does not exist")
+        }
         standsAlone = !names.contains(FileName.currentEpoch) && !names.contains(FileName.acceptedEpoch)
     }
 

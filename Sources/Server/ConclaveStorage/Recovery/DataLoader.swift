@@ -162,13 +162,12 @@ struct DataLoader<D: Disk> {
             throw StorageError(
                 .missing, file: directory.snapshots,
                 "no snapshot is here, but transactions through \(confirmed) were confirmed (\(directory.confirmedPath))",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.acceptLoss.command(for: directory))
+                advice: "Restore the folder")
         }
         if !options.trustEmptySnapshot, let epoch = try member.readEpoch(FileName.currentEpoch, &volume), epoch > 0 {
             throw StorageError(
                 .missing, file: directory.snapshots,
-                "no snapshot is here, but this server has taken part in epoch \(epoch)",
-                advice: "Restore the folder; or, to begin empty, run: " + Decision.acceptLoss.command(for: directory))
+                "no snapshot is here, but this server has taken part in epoch \(epoch)", advice: "Restore the folder")
         }
         if options.autoCreate { return true }
         return try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
@@ -216,11 +215,7 @@ struct DataLoader<D: Disk> {
             throw StorageError(
                 .missing, file: directory.logs,
                 "transactions through \(confirmed) were confirmed (\(directory.confirmedPath)), but the history ends with "
-                    + "\(end)",
-                advice:
-                    "Restore the newest logs; or, to continue without them, run: "
-                    + Decision.acceptLoss.command(for: directory)
-            )
+                    + "\(end)", advice: "Restore the newest logs")
         }
     }
 

@@ -53,9 +53,8 @@ package struct Recovery<D: Disk> {
 
     /// Recovers a standalone server, and assigns a cluster id if there is none.
     ///
-    /// - Parameter leavesEnsemble: whether the files may be a member's. The caller then assigns the cluster id.
-    /// - Throws: recovery errors, and also if the files belong to a member of an ensemble with several voters, or if
-    ///   the log folder of the previous run is missing.
+    /// - Parameter leavesEnsemble: whether a member continues alone. The caller then assigns the cluster id.
+    /// - Throws: recovery errors, and also if the log folder of the previous run is missing.
     package mutating func openStandalone(into target: inout some RecoveryTarget, leavesEnsemble: Bool = false)
         throws(StorageError) -> (store: Store<D>, found: MemberData)
     {
@@ -191,12 +190,6 @@ package struct Recovery<D: Disk> {
         var data = MemberData()
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
         let found = data.history.record
-        if !leavesEnsemble, found?.deployment == .ensemble, try !directory.snapshotFiles(&parts.volume).isEmpty,
-            try parts.volume.exists(directory.snapshotPath(FileName.currentEpoch)),
-            (try? parts.member.readEpoch(FileName.currentEpoch, &parts.volume)) != 0
-        {
-            throw data.history.missingVotersError
-        }
         let hasLost = try loadAlone(&data, into: &target)
         guard !leavesEnsemble else { return data }
         var random = SeededRandom(seed: data.history.seed)
@@ -228,7 +221,7 @@ package struct Recovery<D: Disk> {
         let untouched = try Decision.acceptLoss.isPending(in: directory, &parts.volume) ? target : nil
         do throws(StorageError) {
             if data.history.record?.deployment == .alone, try !directory.snapshotFiles(&parts.volume).isEmpty {
-                try checkLogsArePresent()
+                try LogPairing.checkPresence(directory, &parts.volume)
             }
             data.recovered = try load(into: &target)
             return false
@@ -242,18 +235,6 @@ package struct Recovery<D: Disk> {
                 "the operator has accepted a loss: the history now ends at \(parts.lastZxid)")
             return true
         }
-    }
-
-    private mutating func checkLogsArePresent() throws(StorageError) {
-        try LogPairing.check(directory, &parts.volume)
-        guard try !parts.volume.exists(directory.confirmedPath), try directory.logFiles(&parts.volume).isEmpty else {
-            return
-        }
-        throw StorageError(
-            .missing, file: directory.logs, "all logs are gone, and \(FileName.confirmed) with them",
-            advice:
-                "Mount the volume of the logs, and check dataLogDir; or, to lose all that is not in a snapshot, run: "
-                + Decision.acceptLoss.command(for: directory))
     }
 
     // MARK: Loading and healing

@@ -84,7 +84,7 @@ package struct StoppedDirectory<D: Disk> {
         var zxids = try directory.snapshotFiles(&volume).map(\.zxid) + directory.logFiles(&volume) + [history.committed]
         if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) { zxids.append(zxid) }
         var epochs = zxids.map { Int64(max($0, .zero).epoch) }
-        epochs += [history.mark.highest, history.record?.epoch ?? 0, history.record?.successorEpoch ?? 0]
+        epochs += [history.mark.highest, history.record?.epoch ?? 0, history.record?.rivalEpoch ?? 0]
         epochs.append(try MemberRecord.read(in: directory.snapshots, &volume)?.accepted ?? 0)
         for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
             epochs.append(try member.readIntactEpoch(name, &volume))
@@ -95,23 +95,36 @@ package struct StoppedDirectory<D: Disk> {
     /// Loads the newest intact snapshot and the intact transactions that follow it. The result has the zxid -1 if no
     /// snapshot is intact.
     ///
-    /// - Throws: `.layout` for another directory's logs, and `.missing` if the volume of the logs may only be unmounted
-    ///   and the operator has not accepted their loss.
+    /// - Throws: `.layout` for another directory's logs.
     package mutating func loadIntactPart(into target: inout some RecoveryTarget) throws(StorageError) -> MemberData {
-        do throws(StorageError) { try LogPairing.check(directory, &volume) } catch {
-            guard error.isDamage, try Decision.acceptLoss.isPending(in: directory, &volume) else { throw error }
-        }
+        _ = try missingLogs()
         var (data, loader) = (MemberData(), DataLoader<D>(directory, options))
         let boundaries = try MemberRecord.read(in: directory.snapshots, &volume)?.epochBoundaries ?? EpochBoundaries()
         let salvage = Salvage<D>(directory: directory, options: options)
         if try volume.exists(directory.snapshots),
             let part = try salvage.intactPrefix(into: &target, &loader, boundaries, &volume)
         {
-            (data.recovered.lastZxid, data.recovered.snapshotTime) = (part.end, part.snapshotTime)
+            (data.recovered.lastZxid, data.lastIntactWrite) = (part.end, .init(part.end, at: part.time))
         }
         let current = try currentEpoch()
         (data.epochs, data.history) = (StoredEpochs(accepted: current, current: current), try history())
         return data
+    }
+
+    /// Returns the finding that the volume of the logs is lost or not mounted, or `nil` if it is there.
+    package mutating func missingLogs() throws(StorageError) -> StorageError? {
+        do throws(StorageError) { try LogPairing.check(directory, &volume) } catch {
+            guard error.isDamage else { throw error }
+            return error
+        }
+        return nil
+    }
+
+    /// The path of a snapshot or log with transactions from an epoch that no ``FirstEpoch`` has preceded.
+    package mutating func fileOfLowEpoch() throws(StorageError) -> String? {
+        let isLow = { (zxid: Zxid) in zxid > .zero && zxid.epoch < FirstEpoch.margin }
+        if let log = try directory.logFiles(&volume).first(where: isLow) { return directory.logPath(log) }
+        return try directory.snapshotFiles(&volume).first { isLow($0.zxid) }.map { directory.snapshotPath($0.name) }
     }
 
     /// Throws if the logs are not where the directory has recorded them, but are still in the recorded place.
@@ -126,7 +139,16 @@ package struct StoppedDirectory<D: Disk> {
             advice: "Set dataLogDir to that directory, or move the logs here")
     }
 
+    /// Whether the file `initialize` allows the server to begin with an empty tree.
+    package mutating func isFounder() throws(StorageError) -> Bool {
+        try volume.exists(PathText.join(directory.logRoot, FileName.initialize))
+    }
+
     // MARK: Changes
+
+    package mutating func markAsFounder() throws(StorageError) {
+        try volume.publish([], as: FileName.initialize, in: directory.logRoot)
+    }
 
     /// Creates the folders, and completes a decision that a crash has interrupted.
     /// - Returns: whether there was such a decision.

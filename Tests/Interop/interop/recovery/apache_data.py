@@ -2,11 +2,11 @@
 
 import shutil
 
-from ..ensemble import PATIENCE, Ensemble
+from ..ensemble import PATIENCE, ConclaveMember, Ensemble
 from ..harness import Conclave, expect, expect_equal, wait_until
 from ..healing import only_ours
 from .other_servers import as_apache
-from .steps import create, draw_token, has_node, lose_volumes, tool
+from .steps import create, draw_token, has_node, lose_volumes, recover, tool
 
 ERROR = "has no cluster id, and has data from before"
 
@@ -24,8 +24,12 @@ def give_up(ensemble, *ids):
     for id_ in ids:
         ensemble[id_].stop()
         tool("data", "give-up", ensemble[id_].data)
-        if len(ids) > 1:
-            tool("data", "accept-loss", ensemble[id_].data)
+    if len(ids) > 1:
+        apache = ensemble[1]
+        apache.stop()
+        recover(apache, "none")
+        ensemble.servers[1] = ConclaveMember(apache.folder, apache.port, apache.settings)
+        ensemble.launch(1)
     ensemble.launch(*ids)
     ensemble.wait_serving()
     for id_ in ensemble.ids:

@@ -1,4 +1,3 @@
-import ConclaveConsensus
 import ConclaveCore
 import ConclaveWire
 import Testing
@@ -13,8 +12,7 @@ struct LogRepairTests {
 
     init() {
         let hole = LogHole(file: Zxid(rawValue: 1), bytes: 20..<30, zxids: zxids)
-        healing.begin(
-            EnsembleOptions(myID: 1), .damaged(StorageError(.corrupt, "bad checksum"), holes: [hole]), now: .start)
+        healing.begin(.damaged(StorageError(.corrupt, "bad checksum"), holes: [hole]), now: .start)
     }
 
     private mutating func receive(_ zxid: Int64, bytes: Int) -> Healing.Duty? {
@@ -32,18 +30,16 @@ struct LogRepairTests {
         if case .repair = receive(3, bytes: 4) {} else { Issue.record("the hole is not filled") }
     }
 
-    @Test("Unanswered requests for missing log entries back off, and the operator is alerted every minute")
+    @Test("Unanswered requests for missing log entries back off")
     mutating func backoff() {
-        var (questions, alerts) = ([Int64](), [Int64]())
+        var questions: [Int64] = []
         for _ in 0..<30 {
             let now = healing.nextDeadline
             switch healing.tick(now: now) {
             case .ask(zxids): questions.append(now.milliseconds(since: .start))
-            case .alert: alerts.append(now.milliseconds(since: .start))
             default: Issue.record("nothing is due at the deadline")
             }
         }
         #expect(questions.prefix(8) == [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 48_000])
-        #expect(Set(zip(alerts.dropFirst(), alerts).map { $0 - $1 }) == [60_000])
     }
 }

@@ -1,3 +1,4 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveSimulator
 import ConclaveStartup
@@ -98,5 +99,49 @@ import Testing
         let before = server.files
         #expect(throws: StorageError.self) { try server.open() }
         #expect(server.files == before)
+    }
+
+    @Test("A member's intact files are refused to a standalone server, and the error names continue-alone")
+    mutating func formerMember() throws {
+        server.disk = try ReplicaRing.written().disk(1).afterCleanEnd()
+        let error = #expect(throws: StorageError.self) { try server.open() }
+        #expect(error?.description.contains("conclave data continue-alone") == true)
+    }
+
+    @Test(
+        "An epoch that is taken from a clock before the release, or decades after it, draws a warning",
+        arguments: [(-57, true), (1, false), (19, false), (69, true)] as [(Int64, Bool)])
+    mutating func clock(years: Int64, warns: Bool) throws {
+        server.time = WallTime(milliseconds: (Release.day.number + 365 * years) * 86_400_000)
+        for name in ["a", "b"] {
+            try server.write(name)
+            #expect(server.warnings.contains { $0.contains("check the clock") } == warns)
+            try server.disk.record(.recover)
+        }
+    }
+
+    @Test("A server warns of an older log that was copied among its files")
+    mutating func copiedFiles() throws {
+        try server.write("a")
+        try server.disk.record(.recover)
+        try server.write("b")
+        #expect(!server.warnings.contains { $0.contains("is older than") })
+        let log = try #require(try ReplicaRing.written().disk(1).contents(of: SimulatedDisk.firstLog))
+        server.disk.put(log, at: SimulatedDisk.firstLog)
+        try server.write("c")
+        #expect(server.warnings.contains { $0.hasPrefix(SimulatedDisk.firstLog + " is older than") })
+    }
+
+    @Test(
+        "With the file initialize, a server that has only been started standalone can found an ensemble despite db.autocreate=false"
+    )
+    mutating func triedFounder() throws {
+        server.disk = try server.open().store.disk.afterCleanEnd()
+        server.disk.put([], at: "/data/" + FileName.initialize)
+        let list = try EnsembleConfiguration(text: "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2")
+        var plan = StartPlan(member: .init(1, of: list), at: server.time)
+        plan.createsDatabase = false
+        let found = try server.open(plan: plan).found
+        #expect(found.soundness == .whole && found.history.record == nil)
     }
 }

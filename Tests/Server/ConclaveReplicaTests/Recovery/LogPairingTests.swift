@@ -38,16 +38,18 @@ import Testing
         #expect(#expect(throws: StorageError.self) { try server.open(logs: "/logs") }?.code == .missing)
     }
 
-    @Test("A recovery without the log volume is refused until the operator accepts the loss of the logs")
-    mutating func unmounted() throws {
+    @Test(
+        "A recovery without the log volume is refused unless the operator has known of its loss",
+        arguments: [Decision.recover, .acceptLoss])
+    mutating func unmounted(decision: Decision) throws {
         try server.write("a", logs: "/logs")
         try server.disk.record(.recover)
         try server.write("b", logs: "/logs")
+        try server.disk.recover(logs: "/logs")
         server.lose(under: "/logs/")
-        try server.disk.record(.recover)
         let error = #expect(throws: StorageError.self) { try server.open(logs: "/logs") }
         #expect(error?.description.contains("Mount the volume") == true)
-        try server.disk.record(.acceptLoss)
+        if decision == .recover { try server.disk.recover(logs: "/logs") } else { try server.disk.record(decision) }
         #expect(try server.write("c", logs: "/logs").before == ["a"])
     }
 

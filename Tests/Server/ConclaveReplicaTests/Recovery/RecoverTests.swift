@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
+import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
@@ -126,6 +127,44 @@ import Testing
         #expect(ring.serving == [1, 3] && ring.shows(6, at: 2) && ring.hasSaid(2, "does not follow it"))
     }
 
+    @Test("Old disks that return after a recovery and later writes are told to give up, and never to recover")
+    mutating func staleCopies() throws {
+        let old = ring.ids.map { ring.disk($0).afterCleanEnd() }
+        for id: ServerID in [2, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        try decide(.recover, on: 1)
+        meet(ring.ids)
+        try expectHigherTokens()
+        for id in ring.ids { ring.cut(id) }
+        for id: ServerID in [2, 3] { try ring.crash(id) { $0 = old[Int(id.rawValue) - 1] } }
+        meet(ring.ids, milliseconds: 8_000)
+        #expect(ring.hasSaid(2, "conclave data give-up '/data'") && ring.hasSaid(2, "lose every write that only this"))
+        #expect(!ring.ids.contains { ring.hasSaid($0, "conclave data recover") })
+    }
+
+    @Test("Members with damaged files report their intact writes, and do not follow a recovered copy that lacks them")
+    mutating func damagedButNewer() throws {
+        for id: ServerID in [2, 3] {
+            try ring.crash(id) {
+                for name in [FileName.currentEpoch, FileName.committed] { $0.lose(SimulatedDisk.folder + name) }
+            }
+        }
+        try decide(.recover, on: 1)
+        meet(ring.ids, milliseconds: 8_000)
+        #expect(ring.serving.isEmpty && [1, 2].allSatisfy { ring.hasSaid($0, "recover' on server 3") })
+        try decide(.recover, on: 3)
+        meet([3], milliseconds: 8_000)
+        #expect(ring.allServe(1...6))
+    }
+
+    @Test("An emptied member of five names no command while it waits for an absent voter and the others have a leader")
+    mutating func noFalseCall() throws {
+        ring = try ReplicaRing.written(5)
+        ring.cut(1)
+        try ring.crash(2) { for path in $0.paths where path.hasPrefix(SimulatedDisk.folder) { $0.lose(path) } }
+        ring.advance(milliseconds: 33_000)
+        #expect(ring.serving == [2, 3, 4, 5] && !ring.hasSaid(2, "conclave data"))
+    }
+
     @Test("Running recover on a stale member does not stop the majority that still serves")
     mutating func healthyMajority() throws {
         meet([2, 3])
@@ -204,9 +243,16 @@ import Testing
 
 extension SimulatedDisk {
     /// Records a decision as `conclave data` does.
-    mutating func record(_ decision: Decision) throws {
+    mutating func record(_ decision: Decision, _ terms: DecisionTerms = DecisionTerms()) throws {
         var decisions = PendingDecisions(dataDirectory: "/data", disk: self)
-        try decisions.record(decision)
+        try decisions.record(decision, terms)
         self = decisions.disk
+    }
+
+    /// Reads the files and records `recover`, as the command does.
+    mutating func recover(logs: String) throws {
+        var (files, terms) = (StoppedDirectory(disk: self, dataDirectory: "/data", logDirectory: logs), DecisionTerms())
+        _ = try SurvivingCopy.preview(&files, &terms, at: StandaloneStarts.newYear)
+        try record(.recover, terms)
     }
 }

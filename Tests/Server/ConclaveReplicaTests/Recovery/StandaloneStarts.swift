@@ -16,12 +16,15 @@ struct StandaloneStarts {
     private var seed: UInt64 = 0
 
     /// Opens the directory. The caller must close the store and take its disk back.
-    mutating func open(logs: String = "/data") throws(StorageError) -> DataOpener<SimulatedDisk>.Opened {
+    mutating func open(logs: String = "/data", plan: StartPlan? = nil) throws(StorageError)
+        -> DataOpener<SimulatedDisk>.Opened
+    {
         seed += 1
         var options = StorageOptions()
         (options.preallocateBytes, options.seed) = (512, seed)
+        options.autoCreate = plan?.createsDatabase ?? true
         var opener = DataOpener(
-            StartPlan(member: nil, at: time),
+            plan ?? StartPlan(member: nil, at: time),
             StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: logs, options: options),
             loader: TreeLoader(options: TreeOptions()), seed: seed)
         defer { (disk, warnings) = (opener.disk, opener.warnings) }

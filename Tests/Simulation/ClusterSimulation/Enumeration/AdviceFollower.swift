@@ -9,26 +9,48 @@ struct AdviceFollower {
     /// The time within which a member that has just started calls for the operator, and the interval of later calls.
     private static let firstAlertMilliseconds: Int64 = 5_400
     private static let alertGapMilliseconds: Int64 = 61_000
-    private static let ifAllAreEmpty = "If no server has any, restore a backup"
 
     private let running: RunningEnsemble
+    /// The member whose log the operator reads first.
+    private let first: Int
+    /// The members whose logs have asked for other steps than the operator took.
+    private var dissenters: Set<Int> = []
     private var members: [StoppedMember] { running.state.members }
+    private var errorCount: Int { running.servers.reduce(0) { $0 + $1.said.count { $0.level == .error } } }
     private var newestWrite: Int { members.map(\.survivingWrites.newest).reduce(-1, max) }
 
-    init(_ state: StoppedEnsemble, trace: OperatorTrace? = nil) { running = RunningEnsemble(state, trace: trace) }
+    private init(_ state: StoppedEnsemble, reading first: Int, trace: OperatorTrace?) {
+        trace?.add("THE OPERATOR READS THE LOG OF SERVER \(first + 1) FIRST")
+        (running, self.first) = (RunningEnsemble(state, trace: trace), first)
+    }
 
-    /// Returns the state with the excuses that were needed and the promise that was broken, if any.
-    func conclude() -> StoppedEnsemble {
+    /// Follows the advice once for each log that gives different advice. Returns the state with the excuses that were
+    /// needed and the promise that was broken, if any.
+    static func conclude(_ state: StoppedEnsemble, trace: OperatorTrace? = nil) -> StoppedEnsemble {
+        var follower = AdviceFollower(state, reading: 0, trace: trace)
+        var end = follower.follow()
+        for index in follower.dissenters.sorted() where end.broken == nil {
+            follower = AdviceFollower(state, reading: index, trace: trace)
+            let other = follower.follow()
+            (end.excuses, end.broken) = (end.excuses.union(other.excuses), other.broken)
+        }
+        return end
+    }
+
+    private mutating func follow() -> StoppedEnsemble {
         for _ in 0..<Self.roundLimit {
             let newest = newestWrite
             let refusals = running.start(running.servers.indices.filter { !running.servers[$0].isRunning })
             let hasWrongList = members.contains { $0.list != .all }
             let isPlain = refusals.isEmpty && !hasWrongList
             running.settle(within: isPlain ? Self.firstAlertMilliseconds : RunningEnsemble.electionMilliseconds) {
-                running.servers.count { $0.said.last?.kind == .cannotHeal } > 1
+                running.servers.allSatisfy { $0.isServing || $0.said.last?.kind == .cannotHeal }
             }
             if isPlain, !running.isWell, advice().isEmpty {
-                running.settle(within: Self.alertGapMilliseconds) { !advice().isEmpty }
+                var seen = errorCount
+                running.settle(within: Self.alertGapMilliseconds) {
+                    exchange(&seen, with: errorCount) != seen && !advice().isEmpty
+                }
             }
             running.useAndJudge()
             let isDone = running.isWell && !hasWrongList
@@ -36,7 +58,7 @@ struct AdviceFollower {
             if isDone || running.state.broken != nil { break }
             running.refresh()
             check(newest, isIn: members.reduce(into: []) { $0.formUnion($1.files.writes) })
-            let steps = isPlain ? advice() : refusals.flatMap(answer) + lists()
+            let steps = isPlain ? choose(among: advice()) : refusals.flatMap(answer) + lists()
             if steps.isEmpty { running.fail(.adviceHelps, "no message helps: \(lastWords(refusals))") }
             guard running.state.broken == nil else { break }
             take(steps)
@@ -56,13 +78,24 @@ struct AdviceFollower {
         for step in steps {
             running.note("OPERATOR: \(step)")
             for index in step.action.namesMember ? [step.member] : [0, 1, 2] { running.stop(index) }
+            if step.action == .recover { running.state.members[step.member].isApache = false }
             running.state.change(step)
         }
-        // The advice that an empty server logged at its start stays valid for as long as the server waits.
-        for server in running.servers {
-            let waits = server.isRunning && !server.isServing
-            server.said.removeAll { !waits || !$0.message.contains(Self.ifAllAreEmpty) }
+        for server in running.servers { server.said = [] }
+    }
+
+    /// Returns the steps of one log, and checks that they keep the newest write.
+    private mutating func choose(among advice: [(member: Int, steps: [OperatorStep])]) -> [OperatorStep] {
+        guard let (member, steps) = advice.first(where: { $0.member == first }) ?? advice.first else { return [] }
+        dissenters.formUnion(advice.filter { $0.steps != steps }.map(\.member))
+        for step in steps where step.action == .recover || step.action == .restoreAll {
+            let kept = step.action == .recover ? members[step.member].files.writes : []
+            guard newestWrite >= 0, !kept.has(newestWrite), !running.state.ledger.forgiven.has(newestWrite) else {
+                continue
+            }
+            running.fail(.adviceHelps, "server \(member + 1) advises \(step), which loses write \(newestWrite)")
         }
+        return steps
     }
 
     /// Returns the steps that give all servers the same list. The manual asks for this, but a server that serves alone
@@ -78,22 +111,19 @@ struct AdviceFollower {
         return isAboutLogs ? [OperatorStep(.moveLogs, index)] : []
     }
 
-    /// The steps that the latest calls for the operator ask for.
-    private func advice() -> [OperatorStep] {
-        let isEmpty = newestWrite < 0
-        let calls = running.servers.enumerated().flatMap { index, server in
-            let calls = server.said.filter {
+    /// The steps that each member's latest call for the operator asks for.
+    private func advice() -> [(member: Int, steps: [OperatorStep])] {
+        let calls = running.servers.enumerated().compactMap { index, server in
+            let call = server.said.last {
                 // A server that serves calls only on behalf of an Apache member that it keeps out.
-                if server.isServing { return $0.level == .error && $0.message.hasPrefix("cluster id mismatch") }
-                return $0.kind == .cannotHeal || isEmpty && $0.message.contains(Self.ifAllAreEmpty)
+                server.isServing
+                    ? $0.level == .error && $0.message.hasPrefix("cluster id mismatch") : $0.kind == .cannotHeal
             }
-            return calls.suffix(2).map { (index, $0.message) }
+            return call.map { (index, $0.message) }
         }
         guard !calls.isEmpty else { return [] }
         running.refresh()
-        let answers = calls.map(answer).filter { !$0.isEmpty }
-        // Giving up a rival history comes first, because it may let the others elect a leader without any loss.
-        return answers.first { $0[0].action == .giveUp } ?? answers.first ?? []
+        return calls.map { ($0, answer($0, $1)) }.filter { !$0.1.isEmpty }
     }
 
     private func answer(_ index: Int, _ text: String) -> [OperatorStep] {
@@ -112,17 +142,10 @@ struct AdviceFollower {
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
             return [OperatorStep(.recover, named)]
         }
-        if text.contains("is to rejoin them") || text.contains("To elect the server with the newest data") {
-            return [OperatorStep(.acceptLoss, index)]
-        }
-        if text.contains("conclave data recover ") {
-            let isConditional = text.contains("If that is this one")
-            return isConditional && !holders.contains(index) ? [] : [OperatorStep(.recover, index)]
-        }
-        if text.contains("'conclave data give-up' on each server") {
-            return keepsOwn ? rivals.map { OperatorStep(.giveUp, $0) } : []
-        }
-        if text.contains("conclave data give-up ") {
+        if text.contains("To rejoin them") { return [OperatorStep(.giveUp, index)] }
+        if text.contains("Stop the one with the highest zxid") { return [OperatorStep(.recover, keeper)] }
+        if text.contains("conclave data recover ") { return [OperatorStep(.recover, index)] }
+        if text.contains("conclave data give-up") {
             return (keepsOwn ? rivals : [index]).map { OperatorStep(.giveUp, $0) }
         }
         guard text.contains("restore a backup") else { return [] }

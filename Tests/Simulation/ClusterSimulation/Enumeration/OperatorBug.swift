@@ -1,4 +1,4 @@
-/// Faults that earlier releases had in their recovery. The enumeration must find each of them.
+/// Faults that version 0.1.0 had in its recovery. The enumeration must find each of them.
 package enum OperatorBug: String, CaseIterable, Sendable {
     /// After `accept-loss`, the next leader only increments the epoch, so that earlier tokens are issued again.
     case reusesEpochs
@@ -14,6 +14,10 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     case keepsDecisionAcrossRestore
     /// A server votes against Apache's members with an epoch that came from the clock, and replaces their data.
     case outvotesApache
+    /// A member without its logs reports no data, although it has an intact snapshot.
+    case hidesSnapshots
+    /// A recovery ignores the epochs that the survivor has heard from another history.
+    case forgetsRivalEpoch
 
     /// The actions to which the search for this bug is restricted. The restriction only saves time.
     var actions: [OperatorStep.Action] {
@@ -25,6 +29,8 @@ package enum OperatorBug: String, CaseIterable, Sendable {
         case .forgetsLogDirectory: [.moveLogs, .oldConfiguration, .startWithout]
         case .keepsDecisionAcrossRestore: [.giveUp, .restore]
         case .outvotesApache: [.migrateFirst, .migrateOthers, .tryAlone]
+        case .hidesSnapshots: [.separateLogs, .loseLogs]
+        case .forgetsRivalEpoch: [.age, .wipeOthers, .startMuchLater]
         }
     }
 }

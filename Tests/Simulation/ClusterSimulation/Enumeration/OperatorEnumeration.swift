@@ -58,7 +58,7 @@ package struct OperatorEnumeration: Sendable {
             for (index, member) in state.members.enumerated() { trace.add("  S\(index + 1) has \(member.disk.paths)") }
         }
         trace.add("ALL MEMBERS ARE STARTED")
-        if state.broken == nil { state = AdviceFollower(state, trace: trace).conclude() }
+        if state.broken == nil { state = AdviceFollower.conclude(state, trace: trace) }
         return (trace.lines, state.excuses, state.broken)
     }
 
@@ -118,7 +118,7 @@ package struct OperatorEnumeration: Sendable {
 
     private func judge(_ visits: [(Int, Visit)], _ nodes: inout [Node], _ report: inout Report) async {
         let verdicts = await map(visits.map(\.1.state)) { state in
-            let end = state.broken == nil ? AdviceFollower(state).conclude() : state
+            let end = state.broken == nil ? AdviceFollower.conclude(state) : state
             return (end.excuses, end.broken)
         }
         for ((number, visit), (excuses, broken)) in zip(visits, verdicts) {

@@ -29,10 +29,23 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case migrateFirst = "migrate-first"
         /// As the first step: Apache's servers have written the history, and only this member still runs Apache's.
         case migrateOthers = "migrate-others"
+        /// As the first step: the members keep their logs on a second volume, and have a snapshot of every write.
+        case separateLogs = "separate-logs"
+        case loseLogs = "lose-logs"
+        /// As the first step: a month passes, so that the clock outweighs the margin of a recovery.
+        case age
+        /// Replaces the disks of the two other members.
+        case wipeOthers = "wipe-others"
+        /// Like `start-late`, after the two other members have been started twice without this one.
+        case startMuchLater = "start-much-later"
+        /// As the first step: the ensemble is recovered from member 3 and takes a write. Its disks from just before
+        /// that become the old copies.
+        case outliveDisks = "outlive-disks"
 
-        var isMigration: Bool { self == .migrateFirst || self == .migrateOthers }
+        /// Whether the action can only be the first step.
+        var isOpening: Bool { [.migrateFirst, .migrateOthers, .separateLogs, .age, .outliveDisks].contains(self) }
         var decision: Decision? { Decision(rawValue: rawValue) }
-        var namesMember: Bool { self != .start && self != .restoreAll }
+        var namesMember: Bool { ![.start, .restoreAll, .separateLogs, .age, .outliveDisks].contains(self) }
         var isStart: Bool { [.start, .startOnly, .startWithout, .startLate].contains(self) }
     }
 

@@ -23,6 +23,7 @@ final class RunningEnsemble {
     private let ensemble: OperatedEnsemble
     private let trace: OperatorTrace?
     private var capturesCrashes: Bool
+    private var refreshedAt: Int64?
     private var captured = [0, 0, 0]
     private var crashedMembers: [Int: StoppedMember] = [:]
 
@@ -108,8 +109,9 @@ final class RunningEnsemble {
         state.members[index].replace(servers[index].disk)
     }
 
-    /// Reads the files of the running members again.
+    /// Reads the files of the running members again, if time has passed.
     func refresh() {
+        guard exchange(&refreshedAt, with: ensemble.time) != ensemble.time else { return }
         for (index, server) in servers.enumerated() where server.isRunning {
             state.members[index].replace(server.disk.afterCleanEnd())
         }
@@ -163,6 +165,16 @@ final class RunningEnsemble {
         switch state.planted {
         case .reusesEpochs: server.misread = { $0.history.mark.mustSkip = false }
         case .forgetsMembership: server.misread = { $0.history.mark.hasJoined = false }
+        case .hidesSnapshots: server.misread = { $0.lastIntactWrite = nil }
+        case .forgetsRivalEpoch:
+            guard var record = state.members[Int(server.id.rawValue) - 1].files.record, record.rivalEpoch > 0 else {
+                return
+            }
+            var volume = Volume(disk: server.disk)
+            record.rivalEpoch = 0
+            // The disk has no faults.
+            try? record.publish(in: "/data/" + FileName.versionDirectory, &volume)
+            server.disk = volume.disk
         case .outvotesApache: server.misread = { $0.history.record?.origin = nil }
         case .forgetsLogDirectory where server.logDirectory == "/data":
             guard server.disk.contents(of: OperatedServer.folder + "conclave.logs") != nil else { return }
@@ -206,7 +218,10 @@ final class RunningEnsemble {
         let listed = running.filter { $0.list == .all }
         let quorums = running.filter { $0.list != .all }.map { [$0] } + (listed.count > 1 ? [listed] : [])
         let newest = state.ledger.newestEpoch
-        guard quorums.contains(where: { $0.allSatisfy { $0.files.highestEpoch + FirstEpoch.margin <= newest } }),
+        guard
+            quorums.contains(where: {
+                $0.allSatisfy { max($0.files.highestEpoch, $0.heardEpoch) + FirstEpoch.margin <= newest }
+            }),
             case let steps = newest + 1 - FirstEpoch.choose(above: nil, at: ensemble.moment.wall), steps > 0
         else { return }
         ensemble.wallOrigin += steps * FirstEpoch.stepMilliseconds
@@ -288,7 +303,18 @@ final class RunningEnsemble {
         for side in acknowledging where side.members.count > 1 {
             state.ledger.acceptsLoss = false
             for index in side.members { state.members[index].past = .ordinary }
+            for index in servers.indices where servers[index].isRunning && state.members[index].list == .all {
+                let id = state.members[index].files.id
+                guard side.members.contains(index) || id != nil && id != side.history else { continue }
+                state.members[index].heardEpoch = Int64(state.ledger.writes.last?.token.epoch ?? 0)
+            }
         }
+        guard state.takesSnapshots else { return }
+        for server in servers where server.isServing {
+            server.replica?.handle(.snapshotWanted, at: ensemble.moment)
+            ensemble.serve(server)
+        }
+        ensemble.advance(50)
     }
 
     /// Checks that Apache's members still have their writes. No excuse applies, because they keep no copy of data that
@@ -372,7 +398,8 @@ final class RunningEnsemble {
         let hasOldCopy = members.contains { $0.past == .oldCopy && $0.files.id == side.history }
         // An old copy that has fetched the write, but crashed before it stored the leader's epoch, still votes as before.
         let isKnown = members.contains {
-            $0.survivingWrites.has(number) && ($0.past != .oldCopy || $0.files.epochs[1] >= write.token.epoch)
+            $0.survivingWrites.has(number) && !$0.files.lacksLogs
+                && ($0.past != .oldCopy || $0.files.epochs[1] >= write.token.epoch)
         }
         let oldCopies = members.count {
             $0.past == .oldCopy && $0.files.id == side.history && !$0.survivingWrites.has(number)

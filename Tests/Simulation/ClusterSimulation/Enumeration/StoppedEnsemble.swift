@@ -19,24 +19,35 @@ struct StoppedEnsemble: Sendable {
     var broken: BrokenPromise?
     private(set) var planted: OperatorBug?
     private var oldCopies: [SimulatedDisk] = []
+    /// The writes that the newest of the old copies has.
+    private var oldWrites = WriteSet(first: 1)
     private var backup = SimulatedDisk()
     /// The record of the restore that is under way. Consecutive restores without a start between them count as the
     /// directories of one `restore --servers 3`.
     private var openRestore: RestoreRecord?
     private var restores = 0
+    private var isAged = false
+    /// Whether the members write a snapshot after each write.
+    private(set) var takesSnapshots = false
 
     /// An ensemble that has had three leaders. The backup and the old copies are from the first leader's time, and
     /// member 3 has missed the third leader and its writes.
-    static func initial(planted: OperatorBug?, isApache: Bool = false) -> StoppedEnsemble {
+    static func initial(planted: OperatorBug?, isApache: Bool = false, logDirectory: String = "/data")
+        -> StoppedEnsemble
+    {
         var state = StoppedEnsemble()
-        for index in state.members.indices { state.members[index].isApache = isApache }
+        for index in state.members.indices {
+            state.members[index].isApache = isApache
+            state.members[index].replace(state.members[index].disk, logDirectory: logDirectory)
+        }
+        state.takesSnapshots = logDirectory != "/data"
         state = state.after(OperatorStep(.start))
         state.oldCopies = state.members.map(\.disk)
         do throws(StorageError) {
             var folder = BackupFolder("/backup", disk: SimulatedDisk())
             _ = try folder.prepare()
             try folder.publish(BackupCatalog())
-            let source = LiveDataReader(dataDirectory: "/data", logDirectory: "/data", disk: state.members[0].disk)
+            let source = LiveDataReader(dataDirectory: "/data", logDirectory: logDirectory, disk: state.members[0].disk)
             var copier = try BackupCopier(from: source, to: folder)
             try copier.copy(now: WallTime(milliseconds: state.time))
             state.backup = copier.folder.disk
@@ -52,7 +63,10 @@ struct StoppedEnsemble: Sendable {
     /// Whether the enumeration tries a step in this state. Beside Apache's members it only starts servers and replaces
     /// the disks of Conclave's, because Apache's server has no defence against an operator's mistakes.
     func allows(_ step: OperatorStep, isFirst: Bool) -> Bool {
-        if step.action.isMigration { return isFirst }
+        if step.action.isOpening { return isFirst }
+        if step.action == .loseLogs { return members[step.member].logDirectory != "/data" }
+        // Elsewhere these shortcuts would only reach deeper states sooner, and multiply the work.
+        if step.action == .wipeOthers || step.action == .startMuchLater { return isAged }
         guard members.contains(where: \.isApache), !step.action.isStart else { return true }
         return !members[step.member].isApache && [.wipe, .wipeVersion2, .tryAlone].contains(step.action)
     }
@@ -116,10 +130,24 @@ struct StoppedEnsemble: Sendable {
                 for other in members.indices {
                     members[other].isApache = (other == index) == (step.action == .migrateOthers)
                 }
+            case .separateLogs: self = .initial(planted: planted, logDirectory: StoppedMember.separateLogs)
+            case .loseLogs: members[index].replace(disk.removing(StoppedMember.separateLogs + "/"))
+            case .age: (time, isAged) = (time + 30 * 86_400_000, true)
+            case .wipeOthers: for other in members.indices where other != index { members[other].wipe(other) }
+            case .startMuchLater:
+                for action in [OperatorStep.Action.startWithout, .startWithout, .startLate] {
+                    self = after(OperatorStep(action, index), trace: trace)
+                }
+            case .outliveDisks:
+                (oldCopies, oldWrites) = (members.map(\.disk), members[0].files.writes)
+                for action in [OperatorStep.Action.wipeOthers, .recover, .start] {
+                    self = after(OperatorStep(action, 2), trace: trace)
+                }
             case .wipeVersion2:
                 members[index].replace(disk.removing(OperatedServer.folder))
                 if members[index].past == .oldCopy { members[index].past = .ordinary }
             case .oldCopy:
+                members[index].wipe(index)
                 members[index].replace(oldCopies[index])
                 members[index].past = .oldCopy
             case .moveLogs: members[index].moveLogs()
@@ -145,13 +173,14 @@ struct StoppedEnsemble: Sendable {
     private mutating func decide(_ decision: Decision?, _ index: Int, _ disk: SimulatedDisk) throws(StorageError)
         -> [SimulatedDisk]
     {
+        var terms = DecisionTerms()
         if decision == .recover {
             var files = StoppedDirectory(
                 disk: disk, dataDirectory: "/data", logDirectory: members[index].files.logDirectory)
-            _ = try SurvivingCopy.preview(&files, DecisionTerms(), at: WallTime(milliseconds: time))
+            _ = try SurvivingCopy.preview(&files, &terms, at: WallTime(milliseconds: time))
         }
         var decisions = PendingDecisions(dataDirectory: "/data", disk: disk)
-        if let decision { try decisions.record(decision) } else { try decisions.cancel() }
+        if let decision { try decisions.record(decision, terms) } else { try decisions.cancel() }
         if decision == .giveUp { members[index].decidedFor = members[index].files.id }
         members[index].replace(decisions.disk.afterCleanEnd())
         return decisions.disk.captures
@@ -210,7 +239,8 @@ struct StoppedEnsemble: Sendable {
         }
         let clock = FirstEpoch.choose(above: nil, at: WallTime(milliseconds: time))
         add(margins(clock), margins(ledger.newestEpoch))
-        add(clock > ledger.newestEpoch, ledger.acceptsLoss, openRestore == nil)
+        add(clock > ledger.newestEpoch, ledger.acceptsLoss, openRestore == nil, isAged, takesSnapshots)
+        add(oldWrites.rawValue)
         add(restores, excuses.hashValue, ranked.firstIndex(of: ledger.newestEpoch))
         for member in members {
             let (files, record) = (member.files, member.files.record)
@@ -221,7 +251,7 @@ struct StoppedEnsemble: Sendable {
             add(record?.deployment.rawValue)
             for id in [files.id, record?.successor, record?.fork?.parent] + (record?.ancestors ?? []) { add(id: id) }
             for epoch in files.epochs { add(ranked.firstIndex(of: epoch)) }
-            for epoch in files.epochs + [files.mark.highest, record?.successorEpoch ?? 0] { add(margins(epoch)) }
+            for epoch in files.epochs + [files.mark.highest, record?.rivalEpoch ?? 0] { add(margins(epoch)) }
         }
         let sets = members.flatMap { [$0.files.writes, ledger.owed(by: $0.files.id)] } + [ledger.forgiven]
         var previous: (Int, Excuse?) = (-1, nil)

@@ -24,6 +24,9 @@ struct StoppedMember: Sendable {
     /// The history that the disk held when the operator last recorded a decision.
     var decidedFor: ClusterID?
 
+    /// The epoch of the newest token that was issued while this one ran with its present history.
+    var heardEpoch: Int64 = 0
+
     init(_ index: Int) { wipe(index) }
 
     /// The excuse for what this member does while it lists no other voter.
@@ -40,7 +43,8 @@ struct StoppedMember: Sendable {
 
     mutating func replace(_ disk: SimulatedDisk, logDirectory: String? = nil) {
         (self.disk, self.logDirectory) = (disk, logDirectory ?? self.logDirectory)
-        files = FileSummary(disk, logDirectory: self.logDirectory)
+        let before = exchange(&files, with: FileSummary(disk, logDirectory: self.logDirectory))
+        if before.id != files.id { heardEpoch = 0 }
     }
 
     mutating func wipe(_ index: Int) {
@@ -98,6 +102,8 @@ struct FileSummary: Sendable {
     /// The pending decisions that apply to this history.
     private(set) var decisions: [Decision] = []
     private(set) var isInterrupted = false
+    /// Whether the volume of the logs is lost, so that the member is part of no quorum until it has healed.
+    private(set) var lacksLogs = false
     /// The accepted epoch, the current epoch and the epoch of the last transaction.
     private(set) var epochs: [Int64] = [0, 0, 0]
     private(set) var highestEpoch: Int64 = 0
@@ -115,6 +121,7 @@ struct FileSummary: Sendable {
         if disk.paths.contains(where: { $0.hasPrefix(OperatedServer.folder + "log.") }) { logDirectory = "/data" }
         var files = StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: logDirectory)
         isInterrupted = (try? files.prepare()) == true
+        lacksLogs = (try? files.missingLogs()) != nil
         var loader = TreeLoader(options: TreeOptions())
         let found = try? files.loadIntactPart(into: &loader)
         if let history = found?.history ?? (try? files.history()) { (record, mark) = (history.record, history.mark) }

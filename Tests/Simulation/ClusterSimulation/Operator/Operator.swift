@@ -256,7 +256,9 @@ struct Operator {
             let call = server.said.last { [.cannotHeal, .following, .leading].contains($0.kind) }
             return call?.kind == .cannotHeal ? call.map { (server: server, text: $0.message) } : nil
         }
-        if let server = calls.first(where: { $0.text.contains("That history has no transaction") })?.server {
+        if let server = calls.first(where: {
+            $0.text.contains("a history without any transaction") && $0.text.contains("conclave data recover '")
+        })?.server {
             ensemble.note("OPERATOR: recovers server \(server.id)")
             mayLose = true
             ensemble.stop(server)

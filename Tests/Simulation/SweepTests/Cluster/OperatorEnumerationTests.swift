@@ -31,6 +31,13 @@ import Testing
             "restore:2,list-self:2,continue-alone:2,continue-alone:1",
             // A server that had been tried alone replaced the data of Apache's members.
             "migrate-first:3,try-alone:3", "migrate-first:1,try-alone:1,start-late:1",
+            // Members without their logs claimed to have no data.
+            "separate-logs,lose-logs:1,lose-logs:2", "separate-logs,lose-logs:1,lose-logs:2,recover:3",
+            "separate-logs,lose-logs:1,lose-logs:2,lose-logs:3",
+            // A stale copy advised its own recovery.
+            "outlive-disks,old-copy:1,wipe:2",
+            // The futile attempts of an empty server to follow silenced the advice.
+            "wipe:1,give-up:2,give-up:3",
         ])
     func keptSequences(_ names: String) throws {
         let steps = try names.split(separator: ",").map { try #require(OperatorStep($0)) }
@@ -45,6 +52,12 @@ import Testing
             ["migrate-others:3", "try-alone:2", "try-alone:1"],
         ])
     func onlyCopyAtApache(names: [String]) throws {
+        #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
+    }
+
+    @Test("Tokens rise when an aged ensemble is recovered from a survivor that has heard an accidental history")
+    func agedRecovery() throws {
+        let names = ["age", "wipe-others:3", "start-much-later:3", "wipe-others:3"]
         #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
     }
 

@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// Mistakes planted between recipes and their servers are found: here those that show within a few seeds; the table in
-/// `Tests/README.md` has all, and `simulate --recipes --planted` finds each.
+/// `RecipeBug` has all, and `simulate --recipes --planted` finds each.
 @Suite(.aside) struct PlantedRecipeBugTests {
     private static let quick: [RecipeBug] = [
         .watchesFirst, .takesEventForGrant, .sleepsOn, .takesLeaseTooMany, .readsPastWriters, .looksAtOneLock,

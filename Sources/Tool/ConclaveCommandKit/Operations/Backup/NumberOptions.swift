@@ -1,6 +1,8 @@
 import ConclaveArguments
 import ConclaveBackup
 import ConclaveCore
+import ConclaveStorage
+import ConclaveSystem
 
 /// The options with which `restore` and `data recover` keep ids, sequence numbers and fencing tokens from repeating, and
 /// the report of what they do to those numbers.
@@ -69,7 +71,8 @@ struct NumberOptions {
             ["tokens", "above \(report.zxid.rawValue) (\(report.zxid))"],
             ["sequence numbers", "\(Int(report.record.margin).grouped) above the highest in \(source)"],
         ]
-        return rows + lists.filter { !$0.1.isEmpty }.map { [$0.0, text($0.1)] }
+        let clock = FirstEpoch.clockWarning(at: SystemClock.wallTime()).map { [["warning", $0]] } ?? []
+        return rows + clock + lists.filter { !$0.1.isEmpty }.map { [$0.0, text($0.1)] }
     }
 
     private func text(_ paths: [NodePath]) -> String {

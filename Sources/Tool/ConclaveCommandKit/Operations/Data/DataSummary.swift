@@ -23,11 +23,9 @@ enum DataSummary {
             ]
         }
         if let successor = history?.successor { rows.append(["replaced by", "\(successor), so this copy is stale"]) }
-        if let missingLogs { return rows + [["last zxid", "not shown: " + missingLogs]] }
         defer { files.close() }
         do throws(StorageError) {
-            try files.open()
-            return rows + (try end(of: &files))
+            return rows + (try end(of: &files, missingLogs: missingLogs))
         } catch {
             return rows + [["last zxid", "unknown: \(error)"]]
         }
@@ -36,7 +34,14 @@ enum DataSummary {
     /// Whether a row says that the files are corrupt or incomplete.
     static func reportsDamage(_ row: [String]) -> Bool { row.first == "corrupt" || row.first == "missing" }
 
-    private static func end(of files: inout LiveDataReader<FileDisk>) throws(StorageError) -> [[String]] {
+    private static func end(of files: inout LiveDataReader<FileDisk>, missingLogs: String?) throws(StorageError)
+        -> [[String]]
+    {
+        var missingLogs = missingLogs
+        do throws(StorageError) { try files.open() } catch {
+            guard error.isDamage else { throw error }
+            missingLogs = missingLogs ?? error.description
+        }
         guard files.hasLogs || !files.snapshots.isEmpty else { return [["last zxid", "none: the directory is empty"]] }
         var problems: [[String]] = []
         let base = files.snapshots.last { [files] name in
@@ -47,8 +52,10 @@ enum DataSummary {
             return true
         }
         guard var last = base?.zxid else { return [["last zxid", "none: there is no intact snapshot"]] + problems }
-        guard files.hasLogs || files.synced != nil else {
-            return [["last zxid", "not shown: no log is here; to see it, name the configuration file or --log-dir"]]
+        guard missingLogs == nil, files.hasLogs || files.synced != nil else {
+            let reason =
+                missingLogs ?? "no log is here; if they are elsewhere, name the configuration file or --log-dir"
+            return [["last zxid", "\(last) in a snapshot; the logs may have later writes"], ["logs", reason]] + problems
         }
         var time = try files.seek(last).flatMap { $0.header.zxid == last ? $0.header.timeMilliseconds : nil }
         while let header = try files.next(after: last)?.header, files.damage == nil,

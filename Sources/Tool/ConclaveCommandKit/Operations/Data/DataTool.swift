@@ -25,16 +25,16 @@ package enum DataTool: ToolCommand {
             .init("show", "SERVER", arguments: 1...1, help: "print the cluster id, the last zxid and its time"),
             .init(
                 Decision.recover.rawValue, "SERVER", arguments: 1...1,
-                help: "after the loss of a majority, go on with this member's data; the other members fetch it"),
+                help: "this copy is right: go on with its intact data, which the other members fetch"),
             .init(
                 Decision.continueAlone.rawValue, "SERVER", arguments: 1...1,
-                help: "continue with this member as the only server; its history replaces the ensemble's"),
+                help: "shrink the ensemble to this member; a repair does not need this action"),
             .init(
                 Decision.giveUp.rawValue, "SERVER", arguments: 1...1,
-                help: "set this copy aside; a member then fetches the data from the other servers"),
+                help: "this copy is wrong: set it aside, and fetch the data from the other members"),
             .init(
                 Decision.acceptLoss.rawValue, "SERVER", arguments: 1...1,
-                help: "continue with this copy although it may lack acknowledged writes"),
+                help: "vote or begin although acknowledged writes are missing; if data is left, prefer recover"),
             .init("cancel", "SERVER", arguments: 1...1, help: "withdraw the decisions that have not taken effect yet"),
         ],
         examples: """
@@ -76,7 +76,7 @@ package enum DataTool: ToolCommand {
             }
             let earlier = try decisions.all().first { $0.decision == decision && $0.objection(at: now) == nil }
             if let earlier = earlier?.terms { terms.include(earlier) }
-            if decision == .recover { rows += try preview(terms, numbers, data, logs) }
+            if decision == .recover { rows += try preview(&terms, numbers, data, logs) }
             if decision == .continueAlone, rows.contains(where: DataSummary.reportsDamage),
                 try !decisions.all().contains(where: { $0.decision == .acceptLoss })
             {
@@ -127,11 +127,12 @@ package enum DataTool: ToolCommand {
     }
 
     /// Rewrites the server's tree in memory as its next start will, and reports the result.
-    private static func preview(_ terms: DecisionTerms, _ numbers: NumberOptions, _ data: String, _ logs: String) throws
+    private static func preview(_ terms: inout DecisionTerms, _ numbers: NumberOptions, _ data: String, _ logs: String)
+        throws
         -> [[String]]
     {
         var files = StoppedDirectory(disk: FileDisk(), dataDirectory: data, logDirectory: logs)
-        let report = try SurvivingCopy.preview(&files, terms, at: SystemClock.wallTime())
+        let report = try SurvivingCopy.preview(&files, &terms, at: SystemClock.wallTime())
         try numbers.checkCounters(report, in: "this copy")
         return numbers.rows(report, in: "this copy")
     }

@@ -18,11 +18,14 @@ final class DataToolTests {
 
     /// Runs a standalone server on a data directory while the body runs, and returns the children of its root.
     @discardableResult
-    private func serve(_ directory: String, _ body: (ZooKeeperClient) async throws -> Void = { _ in }) async throws
+    private func serve(
+        _ directory: String, logs: String? = nil, _ body: (ZooKeeperClient) async throws -> Void = { _ in }
+    ) async throws
         -> Set<String>
     {
         var configuration = ServerConfiguration(dataDirectory: directory)
         configuration.clientPort = 0
+        configuration.separateLogDirectory = logs
         let server = try await ZooKeeperServer.start(configuration)
         let client = try await ZooKeeperClient.connect(to: server.connectString)
         try await body(client)
@@ -112,6 +115,22 @@ final class DataToolTests {
             #expect(ids?.reduce(0) { $0 << 8 | Int($1) } == 1_000_000_005 && stock?.last == 5)
             #expect(try await client.create("/next").stat.czxid.epoch > token.epoch)
         }
+    }
+
+    @Test(
+        "Without the directory of the logs, `data show` prints the snapshot's zxid, and `data recover` alone suffices")
+    func lostLogs() async throws {
+        let (data, logs) = (folder.path + "/data", folder.path + "/logs")
+        try await serve(data, logs: logs) { _ = try await $0.create("/a") }
+        // A recovery writes a snapshot.
+        #expect(await tool.run("data", "recover", data).status == 0)
+        try await serve(data, logs: logs)
+        try FileManager.default.removeItem(atPath: logs)
+        let shown = await tool.run("data", "show", data).output
+        #expect(
+            shown.contains(/last zxid +0x[0-9a-f]{9,} in a snapshot/) && shown.contains("no log is here"), "\(shown)")
+        #expect(await tool.run("data", "recover", data).status == 0)
+        #expect(try await serve(data, logs: logs) == ["a"])
     }
 
     @Test("A backup continues after `data recover` but refuses an emptied server; a pending decision blocks a restore")

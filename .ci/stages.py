@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                ".ci/steady-tests "
+                ".ci/{outside,steady-tests} "
                 "Benchmarks/{build-times,embedded,embedded_cases,many-readers,new-keys,overload,soak} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
@@ -201,6 +201,9 @@ STAGES = [
     Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [
         ".ci/fast-malloc .ci/platforms",
     ]),
+    Stage("outside", "deep", "the README's service and the TLS example run, built from a git URL and from the archive", [
+        "CONCLAVE=$PWD/.build/release/conclave .ci/fast-malloc .ci/outside",
+    ], needs=["release"], limit_minutes=30),
     Stage("oldest-swift", "deep", "the build, all Swift tests and the first program with Swift 6.2", [
         ".ci/debian-swift x86-64",
     ], limit_minutes=45),

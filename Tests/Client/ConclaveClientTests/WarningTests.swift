@@ -122,9 +122,14 @@ struct WarningLogTests {
     @Test("A healthy client, a silent client and a client with instruments print nothing")
     func quiet() async {
         let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
-            let server = try await ZooKeeperServer.startTemporary()
-            try await withEnsembleClient(connectingTo: server.connectString) { try await $0.session.ensurePath("/a/b") }
-            await server.stop()
+            // The server must be released before the exit, or the thread sanitizer reports its thread as leaked.
+            do {
+                let server = try await ZooKeeperServer.startTemporary()
+                try await withEnsembleClient(connectingTo: server.connectString) {
+                    try await $0.session.ensurePath("/a/b")
+                }
+                await server.stop()
+            }
             try await WarningLogTests.provokeWarning(instruments: .silent)
             try await WarningLogTests.provokeWarning(instruments: ClientRecorder())
             exit(0)

@@ -45,20 +45,21 @@ struct DataDirectory: Sendable {
         -> ServerConfiguration?
     {
         let lacksData = try await onThread { StoredMemberList(inDataDirectory: plan.dataDirectory).isDataMoved }
-        let othersServe = lacksData && plan.desired != nil ? await membersServe(plan) : false
+        let servedList = lacksData && plan.desired != nil ? await readServedList(plan) : nil
         return try await onThread { () throws(ZooKeeperError) in
-            try readConfiguration(for: plan, othersServe: othersServe, log: log)
+            try readConfiguration(for: plan, servedList: servedList, log: log)
         }
     }
 
-    /// Returns whether the members grant a session within the client's `connectTimeout`.
-    private static func membersServe(_ plan: ReplicaPlan) async -> Bool {
+    /// Returns the list of the servers that grant a session within the client's `connectTimeout`.
+    private static func readServedList(_ plan: ReplicaPlan) async -> String? {
         var options = plan.client
         (options.sessionFile, options.resume, options.allowsReadOnly, options.instruments) = (nil, nil, false, .silent)
         // The replica's own client reports why the members cannot be reached.
         let client = try? await ZooKeeperClient.connect(to: plan.connectString, options: options)
+        let list = try? await client?.data(at: "/zookeeper/config").bytes
         await client?.close()
-        return client != nil
+        return list.map { String(decoding: $0, as: UTF8.self) }
     }
 
     private static func onThread<Value: Sendable>(_ work: @escaping @Sendable () throws(ZooKeeperError) -> Value)
@@ -73,7 +74,7 @@ struct DataDirectory: Sendable {
         return try await result.outcome().get()
     }
 
-    private static func readConfiguration(for plan: ReplicaPlan, othersServe: Bool, log: ReplicaLog)
+    private static func readConfiguration(for plan: ReplicaPlan, servedList: String?, log: ReplicaLog)
         throws(ZooKeeperError)
         -> ServerConfiguration?
     {
@@ -86,7 +87,7 @@ struct DataDirectory: Sendable {
         }
         let (found, setAsideIn) = try stored.start(
             desired, logDirectory: plan.logDirectory, createsDirectory: plan.server?.createsDirectories != false,
-            othersServe: othersServe)
+            servedList: servedList)
         if let setAsideIn {
             log.tell(ServerEvent(.warning, "this replica's server has left the ensemble; its data is in \(setAsideIn)"))
         }

@@ -56,4 +56,20 @@ struct MovedDataTests {
             #expect(FileManager.default.fileExists(atPath: replicas.directory(0) + "/version-2/currentEpoch"))
         }
     }
+
+    @Test("A member whose data is gone still refuses to start if another ensemble serves at a member's address")
+    func otherEnsemble() async throws {
+        try await Replicas.run { replicas in
+            try await replicas.startAll()
+            await replicas.stopAll()
+            try FileManager.default.removeItem(atPath: replicas.directory(0) + "/version-2")
+            let members = replicas.members
+            replicas.members = [members[1]]
+            try await replicas.start(3, role: .standalone)
+            try await replicas.untilReady()
+            replicas.members = members
+            let error = await #expect(throws: ZooKeeperError.self) { try await replicas.start(0) }
+            #expect(error?.message.contains("To go back") == true)
+        }
+    }
 }

@@ -66,7 +66,7 @@ package struct StoredMemberList {
             message: "this member's data is gone from \(dataFolder), as after a move to dedicated servers, and a "
                 + "second ensemble would grant the same locks. To go back, stop the dedicated servers and move each "
                 + "one's \(FileName.versionDirectory) into a member's data directory. If the data was lost instead, "
-                + "start the other members, or empty \(directory). See docs/library/Embedding.md#move-to-dedicated-servers"
+                + "empty \(directory). See docs/library/Embedding.md#move-to-dedicated-servers"
         )
     }
 
@@ -77,18 +77,20 @@ package struct StoredMemberList {
     ///
     /// - Parameters:
     ///   - createsDirectory: whether a missing data directory is created.
-    ///   - othersServe: whether the other members have a leader, so that missing data was lost and not moved.
+    ///   - servedList: the list of the servers that serve at the members' addresses. If it is the stored one, missing
+    ///     data was lost and not moved.
     /// - Returns: the server to run with its roster, or `nil` if the replica is a client; and where the data of a
     ///   server that has left the ensemble was put, if that has just happened.
     /// - Throws: `.badConfiguration` if the directory belongs to another member or its data has been moved away, or
     ///   if its new ports overlap its old ones; and `.storageFailure`.
-    package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool, othersServe: Bool)
+    package func start(_ desired: DesiredMembers, logDirectory: String, createsDirectory: Bool, servedList: String?)
         throws(ZooKeeperError)
         -> (server: (EnsembleMember, MemberRoster)?, setAsideIn: String?)
     {
-        if !othersServe { try checkNotMoved() }
-        if !exists { try createFolders(createsDirectory: createsDirectory) }
         var store = store(logDirectory: logDirectory)
+        // A roster that cannot be read is reported below.
+        if servedList == nil || servedList != (try? store.read())?.list.text { try checkNotMoved() }
+        if !exists { try createFolders(createsDirectory: createsDirectory) }
         let start: MemberRoster.Start
         do {
             let lock = try DirectoryLock(directory)

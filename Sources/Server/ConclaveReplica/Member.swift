@@ -322,7 +322,8 @@ struct Member: Sendable {
             }
         }
         return RecoveryAdvice(
-            own: .init(server: options.myID, summary: summary), peers: peers, stored: history.stored,
+            own: .init(server: options.myID, summary: summary), isWhole: soundness == .whole, peers: peers,
+            stored: history.stored,
             successor: history.successor, undescribed: membership.otherVoters.first(where: elector.hasUndescribedData),
             undescribedHaveQuorum: elector.machine.othersFormQuorum(where: elector.hasUndescribedData),
             older: membership.otherVoters.first(where: elector.hasOlderData))
@@ -344,10 +345,8 @@ struct Member: Sendable {
 
     /// Whether this server loses nothing by joining the history of `other`, which `conclave data recover` has begun.
     func mayJoin(_ other: HistorySummary) -> Bool {
-        var own = summary
-        if soundness.isDamaged, history.committed > lastWrite.zxid { own.lastWrite = .init(history.committed, at: nil) }
         let succession = Succession(
-            own: own, isEmpty: isEmpty || own.id == nil && soundness.isDamaged && lastWrite.zxid <= .zero,
+            own: summary, isEmpty: isEmpty || summary.id == nil && soundness.isDamaged && lastWrite.zxid <= .zero,
             hasHolders: hasHolders, knowsLeader: advice.peers.contains { $0.hasLeader && $0.summary.id != other.id })
         return succession.joins(other) { soundness == .whole && server.tree.isUnused }
     }
@@ -426,6 +425,8 @@ struct Member: Sendable {
     /// Records whether the data on disk are intact, which decides whether this server may vote.
     mutating func setSoundness(_ soundness: DataIntegrity) {
         self.soundness = soundness
+        history.isDamaged = soundness.isDamaged
+        elector.greeting?.proven = history.greeting.proven
         guard !history.isSuperseded else { return elector.memory = .superseded }
         elector.memory =
             switch soundness {

@@ -55,7 +55,9 @@ package struct DataOpener<D: Disk> {
         }
         if case let terms?? = decisions[.recover] {
             if !terms.lacksLogs, decisions[.acceptLoss] == nil, let error = try files.missingLogs() {
-                throw try refusal(error.description, advice: "If the logs are lost, withdraw the recovery")
+                throw try refusal(
+                    error.description,
+                    advice: "If the logs are lost, compare the servers again, and withdraw this recovery")
             }
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
@@ -65,16 +67,16 @@ package struct DataOpener<D: Disk> {
             try StartPlan.refuse(SurvivingCopy(&files, loader: emptyLoader).problems)
             try remember(mustSkip: true)
         }
-        try noteRestore()
+        try noteEpochs()
         let leavesEnsemble = decisions.keys.contains(.continueAlone) ? try ensembleRecord() != nil : false
         var opened = try load(leavesEnsemble: leavesEnsemble)
+        files.disk = opened.store.disk
         do throws(StorageError) {
-            try withFiles(of: &opened) { opener, opened throws(StorageError) in
-                try opener.finish(&opened, Set(decisions.keys), leavesEnsemble: leavesEnsemble)
-            }
+            defer { opened.store.disk = files.disk }
+            try finish(&opened, Set(decisions.keys), leavesEnsemble: leavesEnsemble)
         } catch {
             opened.store.closeFiles()
-            disk(of: opened)
+            files.disk = opened.store.disk
             throw error
         }
         return opened
@@ -185,7 +187,7 @@ package struct DataOpener<D: Disk> {
             var opened = Opened(store: store, found: found, loader: loader, tree: loader.tree)
             guard plan.createsDatabase || isFounder, plan.discards(found, loader.tree) else { return opened }
             try opened.store.close()
-            disk(of: opened)
+            files.disk = opened.store.disk
         } catch {
             files.disk = recovery.disk
             throw error.isDamage ? try withAdvice(error) : error
@@ -201,19 +203,6 @@ package struct DataOpener<D: Disk> {
         let copy = try SurvivingCopy(&files, loader: emptyLoader)
         let advice = RecoveryAdvice.withoutPeers(intactThrough: copy.end, copy.found.history)
         return StorageError(error.code, file: error.file, offset: error.offset, error.message, advice: advice)
-    }
-
-    private mutating func disk(of opened: Opened) { files.disk = opened.store.disk }
-
-    /// Lends the open store's disk to `files` while `body` runs.
-    private mutating func withFiles(
-        of opened: inout Opened, _ body: (inout Self, inout Opened) throws(StorageError) -> Void
-    )
-        throws(StorageError)
-    {
-        disk(of: opened)
-        defer { opened.store.disk = files.disk }
-        try body(&self, &opened)
     }
 
     /// Refuses data that the server cannot start with, and then carries out the decisions that needed the open store.
@@ -301,19 +290,26 @@ package struct DataOpener<D: Disk> {
             }
         }
         if !plan.hasOtherVoters { mark.hasJoined = false }
-        guard mark != history.mark else { return }
+        if mark != history.mark { try save(mark) }
+    }
+
+    /// Stores what the history record knows about tokens in the mark, which outlives the record.
+    ///
+    /// A restored server skips epochs, because the clock or a member may know of higher tokens than the backup did.
+    private mutating func noteEpochs() throws(StorageError) {
+        let history = try files.history()
+        var mark = history.mark
+        mark.highest = max(mark.highest, history.record?.rivalEpoch ?? 0)
+        if let epoch = try files.restoredEpoch() {
+            (mark.highest, mark.mustSkip) = (max(mark.highest, epoch - FirstEpoch.margin), true)
+        }
+        if mark != history.mark { try save(mark) }
+    }
+
+    private mutating func save(_ mark: EpochMark) throws(StorageError) {
         do throws(StorageError) { try files.save(mark) } catch {
             // A server on a full disk must still start, so that it can purge. The next start writes the mark.
             guard error.code == .full, !mark.mustSkip else { throw error }
         }
-    }
-
-    /// Has a restored server skip epochs. The restored epoch has its margin, but the clock, this directory or another
-    /// member may know of higher tokens than the backup did.
-    private mutating func noteRestore() throws(StorageError) {
-        guard let epoch = try files.restoredEpoch(), case let found = try files.history().mark else { return }
-        var mark = found
-        (mark.highest, mark.mustSkip) = (max(mark.highest, epoch - FirstEpoch.margin), true)
-        if mark != found { try files.save(mark) }
     }
 }

@@ -66,7 +66,7 @@ struct LocalQuorumTests {
         }
     }
 
-    @Test("A local quorum fails to start on files that cannot heal, and the error suggests recover")
+    @Test("A local quorum fails to start on files that cannot heal, and the error suggests accept-loss")
     func cannotHeal() async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -75,7 +75,7 @@ struct LocalQuorumTests {
         let error = await #expect(throws: ZooKeeperError.self) {
             try await LocalQuorum.start(servers: 2, dataDirectory: directory) { $0.ensemble?.initLimitTicks = 10 }
         }
-        #expect(error?.code == .storageFailure && error?.description.contains("conclave data recover") == true)
+        #expect(error?.code == .storageFailure && error?.description.contains("accept-loss '\(directory)/2'") == true)
     }
 
     @Test("A local quorum refuses invalid sizes, unknown server ids and unknown sessions")

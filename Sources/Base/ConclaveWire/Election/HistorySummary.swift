@@ -1,14 +1,14 @@
 import ConclaveCore
 
-/// A description of the sender's transaction history, appended to each vote. Apache ZooKeeper and earlier Conclave
-/// releases ignore it.
+/// A description of the sender's transaction history, appended to each vote. Apache ZooKeeper and early builds of
+/// 0.1.0 ignore it.
 ///
 /// ```
 /// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid
 /// | int count, -1 for unknown | long server …
 /// | long last zxid | long its time, 0 if unknown | int count | long ancestor …
 /// | int highest epoch | boolean hasFork | fork
-/// | origin
+/// | origin, 0 for none | long proven zxid, only from a damaged server
 /// ```
 ///
 /// The last three lines are optional, and releases that do not know them ignore them.
@@ -87,6 +87,8 @@ package struct HistorySummary: Equatable, Sendable {
     /// Where this history began, if `conclave data recover` has begun it.
     package var fork: HistoryFork?
     package var origin: HistoryOrigin?
+    /// The newest write that damaged files prove. Their ``lastWrite`` is the newest one that can still be loaded.
+    package var proven: Zxid?
 
     package init(id: ClusterID? = nil, hadOneVoter: Bool = false, met: [ServerID]? = nil) {
         self.id = id
@@ -113,6 +115,7 @@ package struct HistorySummary: Equatable, Sendable {
             (highestEpoch, fork) = (Int64(max(0, try rest.readInt32())), try HistoryFork.read(&rest))
             reader = rest
             origin = try HistoryOrigin.read(&rest)
+            if rest.remaining > 0 { proven = Zxid(rawValue: try rest.readInt64()) }
             reader = rest
         } catch {
             return
@@ -128,10 +131,11 @@ package struct HistorySummary: Equatable, Sendable {
         guard let lastWrite else { return }
         lastWrite.encode(into: &writer)
         Self.write(ancestors: ancestors, into: &writer)
-        guard highestEpoch > 0 || fork != nil || origin != nil else { return }
+        guard highestEpoch > 0 || fork != nil || origin != nil || proven != nil else { return }
         writer.writeInt32(Int32(clamping: highestEpoch))
         HistoryFork.write(fork, into: &writer)
-        origin?.encode(into: &writer)
+        if origin != nil || proven != nil { writer.writeInt32(Int32(clamping: origin?.epoch ?? 0)) }
+        if let proven { writer.writeInt64(proven.rawValue) }
     }
 
     package static func readAncestors(_ reader: inout ByteReader) throws(DecodingError) -> [ClusterID] {

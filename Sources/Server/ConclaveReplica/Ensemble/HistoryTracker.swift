@@ -9,8 +9,7 @@ struct HistoryTracker: Sendable {
     /// The record that was last read from or handed to storage; `nil` if there is none.
     private var saved: HistoryRecord?
     private var record = HistoryRecord(.unnamed, .ensemble, met: nil)
-    /// The last transaction that is known to be committed, even if corrupt files no longer hold it.
-    private(set) var committed = Zxid.zero
+    private var committed = Zxid.zero
     private var noted = Zxid.zero
     private var nextNote = Instant.start
     /// When this server last had a quorum. It may have had one until just before it started.
@@ -28,6 +27,7 @@ struct HistoryTracker: Sendable {
     private(set) var joining: HistorySummary?
 
     var alarm = AdviceAlarm()
+    var isDamaged = false
     var floor = EpochFloor()
 
     private static let noteGapMilliseconds: Int64 = 1_000
@@ -64,6 +64,7 @@ struct HistoryTracker: Sendable {
         // A recovered history replaces its parent only once it has a quorum.
         if !awaitsQuorum { greeting.ancestors = record.ancestors }
         (greeting.fork, greeting.origin) = (record.fork, record.origin)
+        if isDamaged { greeting.proven = awaitsQuorum ? record.fork?.last.zxid : stored.proven }
         greeting.highestEpoch = max(floor.highest, record.rivalEpoch)
         return greeting
     }

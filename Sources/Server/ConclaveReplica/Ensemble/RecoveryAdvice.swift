@@ -14,6 +14,8 @@ package struct RecoveryAdvice {
     }
 
     let own: Voter
+    /// Whether this server has loaded its own files, and misses nothing in them.
+    let isWhole: Bool
     let peers: [Voter]
     let stored: StoredHistory
     /// The history that has replaced this server's.
@@ -29,6 +31,18 @@ package struct RecoveryAdvice {
 
     /// The advice, or `nil` if the server only needs the others to come back. A command to copy stands at the end.
     var text: String? {
+        let loadable = copies.map(\.summary.zxid).reduce(.zero, max)
+        let damaged = ([own] + peers).first { $0.summary.proven ?? .zero > loadable }
+        guard let damaged, let proven = damaged.summary.proven else { return remedy(damaged: nil) }
+        let hint =
+            "If it lacks only its snapshots, read \"Corruption\" in the manual before you go on. For now, "
+        let finding =
+            "the damaged files of server \(damaged.server) prove writes through \(proven), which no server can load. "
+        return remedy(damaged: damaged.server).map { finding + hint + $0 }
+    }
+
+    /// - Parameter damaged: a server whose files prove later writes than any copy holds.
+    private func remedy(damaged: ServerID?) -> String? {
         let mine = own.summary
         if let older {
             return "server \(older) has no cluster id, and has data from before this server's history began. They do "
@@ -37,7 +51,7 @@ package struct RecoveryAdvice {
                 + "servers that log this error, run this command on each and start them: " + stored.command(.giveUp)
         }
         let rivals = peers.filter { $0.summary.isRival(of: mine) && ($0.summary.hasData || $0.hasLeader) }
-        let needsData = !mine.isWhole || !mine.hasData
+        let needsData = !isWhole || !mine.hasData
         guard needsData || successor != nil || !rivals.isEmpty || mine.awaitsQuorum else { return nil }
         // An empty server may try to follow a candidate that will never lead.
         let settled = peers.filter { $0.hasLeader && ($0.summary.id != nil || $0.summary.hasData) }
@@ -52,20 +66,21 @@ package struct RecoveryAdvice {
         let candidates = copies.filter { copy in
             !copy.summary.awaitsQuorum || !copies.contains { copy.summary.fork.map($0.summary.hasWrites) == true }
         }
-        let isDivided = copies.contains { one in copies.contains { $0.summary.divergesFrom(one.summary) } }
-        if isDivided || candidates.isEmpty && !copies.isEmpty {
+        if copies.contains(where: { one in copies.contains { $0.summary.divergesFrom(one.summary) } }) {
             guard mine.hasData, let rival = rivals.max(by: { $1.summary.outranks($0.summary) }) else {
                 return "the servers that answer have different histories, so choose one as their logs say"
             }
             return choice(against: rival)
         }
-        if let recovered = candidates.first(where: { $0.summary.awaitsQuorum && $0.summary.isWhole }) {
-            // Corrupt files can prove later writes than they hold, and their server does not join by itself then.
-            if !mine.isWhole, recovered.summary.isRival(of: mine) { return choice(against: recovered) }
-            return "server \(recovered.server) was recovered, and waits for the members that have had a leader or "
-                + "newer writes. Start the servers that are down. If they are gone for good, restart that server"
+        if let recovered = candidates.first(where: { $0.summary.awaitsQuorum && $0.summary.proven == nil }) {
+            let start = "server \(recovered.server) was recovered, and has no quorum yet. "
+            if let damaged {
+                return start + "To lose those writes, run 'conclave data give-up' on server \(damaged) and restart it"
+            }
+            return start + "Start the servers that are down, and wait for a session timeout. If one that had a leader "
+                + "or newer writes is gone for good, restart server \(recovered.server)"
         }
-        var reason = "the others have no quorum without its data, which is missing or incomplete"
+        var reason = "its data is missing or incomplete, and it has no leader to fetch the data from"
         if !needsData { reason = "the others have begun a history without any transaction" }
         if let successor { reason = "cluster id \(successor) has replaced its history, but no server offers that data" }
         if candidates.count < copies.count {
@@ -80,21 +95,26 @@ package struct RecoveryAdvice {
         "Otherwise restore a backup; or, to "
             + (last.zxid > .zero
                 ? "go on with the intact data (\(last)) and lose all later writes, run: " + stored.command(.recover)
-                : "lose everything and begin with an empty tree, run: " + stored.command(.giveUp))
+                : "lose everything and begin with an empty tree, run: " + stored.command(.acceptLoss))
     }
 
     private func recovery(from newest: Voter?) -> String {
-        if let undescribed {
+        // A damaged server of version 0.1.0 reports neither a zxid nor what its files prove.
+        let silent = peers.first { $0.summary.id != nil && $0.summary.zxid < .zero && $0.summary.proven == nil }
+        if let undescribed = undescribed ?? silent?.server {
             return "compare 'conclave data show' on all servers, because server \(undescribed) does not report its "
                 + "data. Stop the one with the highest zxid, run 'conclave data recover' there, which loses all later "
-                + "writes, and start Conclave on its files"
+                + "writes, and start Conclave 0.2.0 or later on its files"
         }
         guard let newest else {
-            return "restore a backup, because no server that answers has any. To lose everything and begin with an "
+            return
+                "restore a backup, because no server that answers can load any. To lose everything and begin with an "
                 + "empty tree, as a new ensemble does, stop a majority of the servers, run this command on each and "
                 + "start them: " + stored.command(.acceptLoss)
         }
-        let loss = "go on with the newest copy (\(newest.summary.lastText)) and lose all later writes: "
+        let loss =
+            "go on with the newest copy that answers (\(newest.summary.lastText)), and lose all later writes, "
+            + "also those on servers that are down: "
         guard newest.server != own.server else { return loss + here(.recover) }
         return loss + "run 'conclave data recover' on server \(newest.server) while it is stopped"
     }
@@ -103,12 +123,14 @@ package struct RecoveryAdvice {
     private func choice(against rival: Voter) -> String {
         let (mine, theirs) = (own.summary, rival.summary)
         let sides = "it has \(mine.label), and server \(rival.server) has \(theirs.label). "
-        let doubt = "Start the servers that are down, and find out which history has the data that you need. "
+        let doubt =
+            "Start the servers that are down. Neither a leader nor a later write shows which history you need, because "
+            + "emptied servers may have begun a new one. If the following choice is the wrong one, see the manual. "
         let isStale = theirs.replaces(mine) || successor == theirs.id
         if mine.replaces(theirs) || !isStale && !rival.hasLeader && mine.hasData && mine.outranks(theirs) {
             return sides + (mine.replaces(theirs) ? "This history has replaced that one. " : doubt)
                 + "To keep this one, and lose every write that only the other has, run 'conclave data give-up' on each "
-                + "server that has the other"
+                + "server that has the other. If those are a majority, recover this server too"
         }
         let stale = "That history has replaced this one, so this copy is stale and this server does not follow it. "
         return sides + (rival.hasLeader ? "That history has a leader. " : "") + (isStale ? stale : doubt)
@@ -131,10 +153,12 @@ extension HistorySummary {
     fileprivate var zxid: Zxid { copy.last?.zxid ?? .zero }
     fileprivate var hasData: Bool { copy.last == nil ? id != nil : zxid > .zero }
     fileprivate var awaitsQuorum: Bool { fork?.awaitsQuorum == true }
-    fileprivate var lastText: String { copy.last?.description ?? "last zxid unknown" }
+    fileprivate var lastText: String {
+        (zxid < .zero ? "no intact data" : copy.last?.description ?? "last zxid unknown")
+            + (proven.flatMap { $0 > max(zxid, .zero) ? ", and damaged files with later writes through \($0)" : nil }
+                ?? "")
+    }
     var label: String { (id.map { "cluster id \($0)" } ?? "no cluster id") + " (\(lastText))" }
-    /// Whether the server has loaded all of its files, and misses nothing in them.
-    var isWhole: Bool { end != nil }
 
     fileprivate func replaces(_ other: Self) -> Bool { other.id.map(ancestors.contains) == true }
 
@@ -142,7 +166,11 @@ extension HistorySummary {
         other.id == nil ? origin?.excludes(other) == true : id != nil && id != other.id
     }
 
-    fileprivate func divergesFrom(_ other: Self) -> Bool { isRival(of: other) && copy.id != other.copy.id }
+    /// Copies of one history have diverged if one is later by its zxid, and the other by its time.
+    fileprivate func divergesFrom(_ other: Self) -> Bool {
+        guard isRival(of: other), let last = copy.last, let theirs = other.copy.last else { return isRival(of: other) }
+        return copy.id != other.copy.id || last.isLater(than: theirs) && theirs.isLater(than: last)
+    }
 
     /// Orders histories without a leader. One that the operator has recovered comes first, and then the later write.
     fileprivate func outranks(_ other: Self) -> Bool {

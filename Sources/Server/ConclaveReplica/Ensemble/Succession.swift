@@ -5,7 +5,7 @@ import ConclaveWire
 /// Decides whether a member leaves its own copy to join a history that `conclave data recover` has begun on another
 /// member. It does so only if it loses nothing by it. Its files are kept in any case.
 struct Succession {
-    /// This server's greeting. For corrupt files, its last write is the newest one that any of them proves.
+    /// This server's greeting.
     let own: HistorySummary
     /// Whether this server has neither a transaction nor a cluster id of its own.
     let isEmpty: Bool
@@ -18,7 +18,8 @@ struct Succession {
     func joins(_ other: HistorySummary, isUnused: () -> Bool) -> Bool {
         guard let fork = other.fork, let id = other.id, id != own.id else { return false }
         // A server can name a history without having its data, if its files are corrupt or it has yet to fetch them.
-        guard other.isWhole, let last = other.lastWrite, last.zxid > .zero else { return false }
+        guard other.proven == nil, let last = other.lastWrite, last.zxid > .zero else { return false }
+        if let proven = own.proven, proven > fork.last.zxid { return false }
         // An empty server finds a history that has a leader as it finds any other.
         if isEmpty { return fork.awaitsQuorum && !knowsLeader }
         // Two emptied servers may have begun a history before the recovered one was started.

@@ -6,6 +6,8 @@ package struct StoredHistory: Sendable {
     package var record: HistoryRecord?
     /// The highest zxid that is known to be committed; see ``CommittedMark``.
     package var committed = Zxid.zero
+    /// The newest write that the marks beside the logs prove, which damaged logs may no longer hold.
+    package var proven = Zxid.zero
     /// The random seed for new cluster ids.
     package var seed: UInt64 = 0
     /// Whether a digest in the logs differed from the tree's digest during replay.
@@ -21,6 +23,8 @@ package struct StoredHistory: Sendable {
         (self.directory, self.seed) = (directory, seed ^ 0x6C69_6E65_6167_65)
         record = try HistoryRecord.read(in: directory.snapshots, &volume)
         committed = try CommittedMark.read(in: directory.logs, &volume)
+        proven = committed
+        if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) { proven = max(zxid, committed) }
         mark = try EpochMark.read(in: directory, &volume)
     }
 

@@ -36,17 +36,13 @@ package struct StoppedDirectory<D: Disk> {
         try StoredHistory(in: directory, seed: options.seed, &volume)
     }
 
-    package mutating func acceptedEpoch() throws(StorageError) -> Int64 {
-        try MemberFiles<D>(directory).readIntactEpoch(FileName.acceptedEpoch, &volume)
-    }
-
     package mutating func currentEpoch() throws(StorageError) -> Int64 {
         try MemberFiles<D>(directory).readIntactEpoch(FileName.currentEpoch, &volume)
     }
 
     /// The highest epoch that the server has promised or adopted with the present files.
     package mutating func highestStoredEpoch() throws(StorageError) -> Int64 {
-        try max(acceptedEpoch(), currentEpoch())
+        try max(MemberFiles<D>(directory).readIntactEpoch(FileName.acceptedEpoch, &volume), currentEpoch())
     }
 
     /// Whether a server has ever led or followed in this directory, even if its data has since been set aside.
@@ -80,16 +76,12 @@ package struct StoppedDirectory<D: Disk> {
 
     /// The highest epoch that the name or the contents of any file mention.
     package mutating func highestEpoch() throws(StorageError) -> Int64 {
-        let (history, member) = (try history(), MemberFiles<D>(directory))
-        var zxids = try directory.snapshotFiles(&volume).map(\.zxid) + directory.logFiles(&volume) + [history.committed]
-        if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) { zxids.append(zxid) }
+        let history = try history()
+        let zxids = try directory.snapshotFiles(&volume).map(\.zxid) + directory.logFiles(&volume) + [history.proven]
         var epochs = zxids.map { Int64(max($0, .zero).epoch) }
         epochs += [history.mark.highest, history.record?.epoch ?? 0, history.record?.rivalEpoch ?? 0]
         epochs.append(try MemberRecord.read(in: directory.snapshots, &volume)?.accepted ?? 0)
-        for name in [FileName.acceptedEpoch, FileName.currentEpoch] {
-            epochs.append(try member.readIntactEpoch(name, &volume))
-        }
-        return epochs.max() ?? 0
+        return epochs.reduce(try highestStoredEpoch(), max)
     }
 
     /// Loads the newest intact snapshot and the intact transactions that follow it. The result has the zxid -1 if no

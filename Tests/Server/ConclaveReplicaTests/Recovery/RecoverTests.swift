@@ -156,6 +156,27 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
+    @Test(
+        "Members that have only their logs report the writes that these prove, and join an older copy only on request")
+    mutating func lostSnapshots() throws {
+        for id: ServerID in [2, 3] {
+            try ring.crash(id) {
+                for path in $0.paths where path.contains("/snapshot.") || path.hasSuffix(FileName.history) {
+                    $0.lose(path)
+                }
+            }
+        }
+        try decide(.recover, on: 1)
+        meet(ring.ids, milliseconds: 33_000)
+        #expect(
+            ring.serving.isEmpty && ring.hasSaid(2, "prove writes through")
+                && ring.hasSaid(2, "lacks only its snapshots"))
+        #expect(ring.hasSaid(2, "give-up' on server 2"))
+        try decide(.giveUp, on: 2)
+        meet([2], milliseconds: 8_000)
+        #expect(ring.allServe(1...4))
+    }
+
     @Test("An emptied member of five names no command while it waits for an absent voter and the others have a leader")
     mutating func noFalseCall() throws {
         ring = try ReplicaRing.written(5)

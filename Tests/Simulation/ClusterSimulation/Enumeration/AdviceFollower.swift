@@ -142,6 +142,9 @@ struct AdviceFollower {
         if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
             return [OperatorStep(.recover, named)]
         }
+        if let named = members.indices.first(where: { text.contains("'conclave data give-up' on server \($0 + 1)") }) {
+            return [OperatorStep(.giveUp, named)]
+        }
         if text.contains("To rejoin them") { return [OperatorStep(.giveUp, index)] }
         if text.contains("Stop the one with the highest zxid") { return [OperatorStep(.recover, keeper)] }
         if text.contains("conclave data recover ") { return [OperatorStep(.recover, index)] }

@@ -201,7 +201,8 @@ final class RunningEnsemble {
         if decisions.contains(.recover) || decisions.contains(.continueAlone), let id = now.id, id != before.files.id {
             state.ledger.promised[id] = before.files.writes
         }
-        guard before.list != .all, before.excuseAlone == nil || now.writes.isEmpty else { return }
+        let beginsAnew = now.writes.isEmpty && (now.id == nil || now.id != before.files.id)
+        guard before.list != .all, before.excuseAlone == nil || beginsAnew else { return }
         // A directory that remembers its ensemble needs a decision to begin alone.
         let mayBeginEmpty = before.past == .wiped || before.excuseAlone != nil || decisions.contains(.acceptLoss)
         if now.writes.isEmpty && mayBeginEmpty || decisions.contains(.continueAlone) {
@@ -302,7 +303,7 @@ final class RunningEnsemble {
         if acknowledging.count > 1 { state.excuses.formUnion(excuses.compactMap(\.self)) }
         for side in acknowledging where side.members.count > 1 {
             state.ledger.acceptsLoss = false
-            for index in side.members { state.members[index].past = .ordinary }
+            for index in side.members { (state.members[index].past, state.members[index].isTrial) = (.ordinary, false) }
             for index in servers.indices where servers[index].isRunning && state.members[index].list == .all {
                 let id = state.members[index].files.id
                 guard side.members.contains(index) || id != nil && id != side.history else { continue }

@@ -125,6 +125,7 @@ struct StoppedEnsemble: Sendable {
             case .tryAlone:
                 members[index].wipe(index)
                 self = RunningEnsemble(self, trace: trace).tryAlone(index)
+                members[index].isTrial = true
             case .migrateFirst, .migrateOthers:
                 self = .initial(planted: planted, isApache: true)
                 for other in members.indices {
@@ -145,6 +146,9 @@ struct StoppedEnsemble: Sendable {
                 }
             case .wipeVersion2:
                 members[index].replace(disk.removing(OperatedServer.folder))
+                // Neither a trial nor Apache's server leaves anything of the ensemble outside that folder.
+                let isBare = members.contains(where: \.isApache) && members[index].disk.paths.count == 1
+                if members[index].isTrial || isBare { members[index].past = .wiped }
                 if members[index].past == .oldCopy { members[index].past = .ordinary }
             case .oldCopy:
                 members[index].wipe(index)
@@ -247,7 +251,7 @@ struct StoppedEnsemble: Sendable {
             add(member.list.rawValue, member.past.rawValue, files.kinds, files.decisions.hashValue)
             add(member.logDirectory, files.logDirectory)
             add(files.isInterrupted, files.mark.hasJoined, files.mark.mustSkip, record?.claim.settledID == nil)
-            add(record?.fork?.awaitsQuorum, record?.met?.isEmpty, member.isApache)
+            add(record?.fork?.awaitsQuorum, record?.met?.isEmpty, member.isApache, member.isTrial)
             add(record?.deployment.rawValue)
             for id in [files.id, record?.successor, record?.fork?.parent] + (record?.ancestors ?? []) { add(id: id) }
             for epoch in files.epochs { add(ranked.firstIndex(of: epoch)) }

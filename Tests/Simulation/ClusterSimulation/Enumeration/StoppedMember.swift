@@ -18,6 +18,8 @@ struct StoppedMember: Sendable {
     private(set) var files = FileSummary()
     var list = List.all
     var isApache = false
+    /// Whether the disk was wholly wiped for a trial, and has not served in the ensemble since.
+    var isTrial = false
     var past = Past.ordinary
     /// The number of the first write that was acknowledged after this member had left its ensemble.
     var aloneSince = 0
@@ -51,7 +53,7 @@ struct StoppedMember: Sendable {
         var empty = SimulatedDisk()
         empty.put(Array("\(index + 1)\n".utf8), at: "/data/" + FileName.serverID)
         replace(empty)
-        past = .wiped
+        (past, isTrial) = (.wiped, false)
     }
 
     /// Moves the files `log.*`, as Apache's manual says, and sets `dataLogDir`.

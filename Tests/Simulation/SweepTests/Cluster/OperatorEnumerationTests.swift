@@ -55,9 +55,19 @@ import Testing
         #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
     }
 
-    @Test("Tokens rise when an aged ensemble is recovered from a survivor that has heard an accidental history")
-    func agedRecovery() throws {
-        let names = ["age", "wipe-others:3", "start-much-later:3", "wipe-others:3"]
+    @Test(
+        "Tokens rise above those of another history that a server has heard before its restart",
+        arguments: [
+            ["age", "wipe-others:3", "start-much-later:3", "wipe-others:3"],
+            ["recover:3", "wipe:1", "start", "list-none:1"],
+        ])
+    func heardEpochs(names: [String]) throws {
+        #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
+    }
+
+    @Test("No log advises recovering one of two copies that have diverged under the same cluster id")
+    func divergedCopies() throws {
+        let names = ["old-copy:1", "old-copy:3", "start-without:2", "recover:1"]
         #expect(OperatorEnumeration.replay(try names.map { try #require(OperatorStep($0)) }).broken == nil)
     }
 

@@ -51,7 +51,10 @@ enum DataSummary {
             }
             return true
         }
-        guard var last = base?.zxid else { return [["last zxid", "none: there is no intact snapshot"]] + problems }
+        guard var last = base?.zxid else {
+            let proof = files.synced.map { ", but the logs reached \($0); see docs/operations/Recovery.md" } ?? ""
+            return [["last zxid", "none: there is no intact snapshot" + proof]] + problems
+        }
         guard missingLogs == nil, files.hasLogs || files.synced != nil else {
             let reason =
                 missingLogs ?? "no log is here; if they are elsewhere, name the configuration file or --log-dir"

@@ -57,7 +57,7 @@ struct Report {
             ?? "\(count) server\(count == 1 ? "" : "s") on one machine, every write synced to disk before it is acknowledged. "
         let headlines = [
             ("handoff-32", "A contended lock changes hands", "times a second"),
-            ("election", "A new master takes over in", "ms"),
+            ("election", "After a clean stop, a new master takes over in", "ms"),
             ("configuration-1000", "A setting reaches 1,000 subscribers in", "ms"),
         ]
         for (name, start, end) in headlines {
@@ -76,7 +76,7 @@ struct Report {
             text += ". "
         }
         if let gap = figure("leader-killed", "conclave")?.median {
-            text += "When the leader is killed, writes rest for \(ResultText.number(gap)) ms. "
+            text += "When the leading server is killed, writes rest for \(ResultText.number(gap)) ms. "
         }
         return Charts.escaped(text)
     }

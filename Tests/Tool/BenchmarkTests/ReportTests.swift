@@ -124,6 +124,6 @@ struct ReportTests {
         for text in [ResultText.table(results), Report(results).html] {
             #expect(try #require(text.range(of: "election")).lowerBound < #require(text.range(of: "set-1")).lowerBound)
         }
-        #expect(Report(results).html.contains("A new master takes over in"))
+        #expect(Report(results).html.contains("a new master takes over in"))
     }
 }

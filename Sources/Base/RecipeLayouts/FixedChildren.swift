@@ -1,6 +1,6 @@
 import ConclaveCore
 
-/// The children with fixed names that a recipe keeps below its path. NodeLayouts.md draws them.
+/// The children with fixed names that a recipe keeps below its path.
 package protocol FixedChildren: RawRepresentable<String>, CaseIterable, Sendable {}
 
 extension FixedChildren {

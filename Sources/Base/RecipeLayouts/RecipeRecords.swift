@@ -1,7 +1,7 @@
 import ConclaveCore
 
 /// Read-only decoders for the data in recipes' nodes, for use in monitoring. Times are milliseconds since 1970. Each
-/// initialiser returns `nil` if the data has a different format. Source: NodeLayouts.md.
+/// initialiser returns `nil` if the data has a different format.
 package enum RecipeRecords {
     /// The contents of a schedule's `state` node.
     package struct Schedule {

@@ -17,8 +17,9 @@ struct ServerEventTests {
             $0.onEvent = { heard.put($0) }
         }
         let leader = try #require(quorum.leader)
+        var skipped = 0
         func kinds(_ id: ServerID) -> [ServerEvent.Kind] {
-            heard.values.filter { $0.server == id }.map(\.kind).filter { $0 != .other }
+            heard.values.dropFirst(skipped).filter { $0.server == id }.map(\.kind).filter { $0 != .other }
         }
         await heard.until { $0.count { $0.kind == .serving } == 3 }
         for id in quorum.servers {
@@ -26,11 +27,13 @@ struct ServerEventTests {
             #expect(kinds(id).first == .looking)
             #expect(kinds(id).contains(role) && kinds(id).contains(.serving))
         }
+        // A pause during the first election can already have cost a server its role.
+        skipped = heard.values.count
         try await quorum.kill(leader)
         #expect(!kinds(leader).contains(.stopped), "who is killed says nothing")
         let next = try await quorum.untilLeader(otherThan: leader)
         try await quorum.untilServing()
-        let loss = try #require(heard.values.first { $0.kind == .roleLost && $0.server == next })
+        let loss = try #require(heard.values.dropFirst(skipped).first { $0.kind == .roleLost && $0.server == next })
         #expect(loss.level == .warning && loss.message.hasPrefix("stopped following the leader: "))
         #expect(loss.description == "server \(next): \(loss.message)")
         let afterLoss = kinds(next).drop { $0 != .roleLost }

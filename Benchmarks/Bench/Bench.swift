@@ -75,7 +75,8 @@ struct Bench {
         try results.write(to: arguments.output + "/results.json")
         try Report(results, comparison).html.write(
             toFile: arguments.output + "/report.html", atomically: true, encoding: .utf8)
-        print("\n\(arguments.output)/results.json, \(arguments.output)/report.html")
+        print("\nThe report explains each row.")
+        print("\(arguments.output)/results.json, \(arguments.output)/report.html")
         let failed = results.figures.filter { !$0.problems.isEmpty }.count
         if failed > 0 { print("\(failed) of \(results.figures.count) figures are not sound: operations failed") }
         return failed == 0 ? 0 : 1

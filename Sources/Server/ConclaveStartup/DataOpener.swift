@@ -192,7 +192,7 @@ package struct DataOpener<D: Disk> {
             files.disk = recovery.disk
             throw error.isDamage ? try withAdvice(error) : error
         }
-        // Loading has used the mark up.
+        // Loading has removed the file `initialize`, which the second load needs too.
         if isFounder { try files.markAsFounder() }
         try files.setAside(awaitsHistory: false) { _ in }
         return try load(leavesEnsemble: false)
@@ -212,7 +212,8 @@ package struct DataOpener<D: Disk> {
         warnings += opened.found.recovered.warnings
         if case .damaged(let error, _) = opened.found.soundness {
             guard plan.hasOtherVoters else { throw try withAdvice(error) }
-            opened.found.lastIntactWrite = try SurvivingCopy(&files, loader: emptyLoader).end
+            // A member must also heal if it cannot read the rest, as with swapped logs. It logs the damage itself.
+            opened.found.lastIntactWrite = try? SurvivingCopy(&files, loader: emptyLoader).end
         }
         try StartPlan.refuse(opened.loader.problems)
         if leavesEnsemble, let parent = try ensembleRecord() { try continueAlone(after: parent) }

@@ -144,4 +144,17 @@ import Testing
         let found = try server.open(plan: plan).found
         #expect(found.soundness == .whole && found.history.record == nil)
     }
+
+    @Test("A member that has got another member's log volume starts as damaged, so that it can heal")
+    mutating func swappedLogs() throws {
+        let list = try EnsembleConfiguration(text: "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2")
+        let plans = [1, 2].map { (id: ServerID) in StartPlan(member: .init(id, of: list), at: StandaloneStarts.newYear)
+        }
+        var disk = try server.open(logs: "/logs", plan: plans[0]).store.disk.afterCleanEnd()
+        server.disk = SimulatedDisk()
+        let other = try server.open(logs: "/logs", plan: plans[1]).store.disk.afterCleanEnd()
+        for path in other.paths where path.hasPrefix("/logs/") { disk.put(other.contents(of: path) ?? [], at: path) }
+        server.disk = disk
+        #expect(try server.open(logs: "/logs", plan: plans[0]).found.soundness.isDamaged)
+    }
 }

@@ -157,7 +157,7 @@ final class EmbeddedServer: Sendable {
         let reason =
             hadData || hasServed.value != nil
             ? "waiting for a majority of \(members) to be running with their data, or for all of them after a restore. "
-                + "If they cannot return under these names, back this member up and restore it: see docs/operations/Recovery.md"
+                + "If they cannot return under these names, see docs/operations/Recovery.md"
             : "this member has no data yet, and waits until all of \(members) are running or the others have a "
                 + "leader, because a missing member may hold the data. If most members have lost their volumes, "
                 + "follow docs/operations/Recovery.md"

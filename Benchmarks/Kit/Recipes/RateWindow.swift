@@ -28,7 +28,7 @@ package struct RateWindow: Sendable {
 
     private let length: Duration
     private var counts: [Int]
-    /// When each contender began its present run, which is when it ended the one before.
+    /// The start of each contender's current run, which is the end of its previous run.
     private var starts: [Duration]
     private var latencies = Histogram()
     private var state = State.warming(runs: 0)

@@ -38,7 +38,7 @@ struct JobProcessTests {
     func group() async throws {
         let started = StartMark()
         defer { started.remove() }
-        let job = try await start(["sh", "-c", "sleep 60 & timeout 60 sleep 60 & " + started.command + "wait"])
+        let job = try await start(["sh", "-c", "sleep 600 & timeout 600 sleep 600 & " + started.command + "wait"])
         try await started.wait()
         let ending = await job.stop(grace: .seconds(60))
         #expect(ending == .signalled(15), "\(ending)")
@@ -49,7 +49,7 @@ struct JobProcessTests {
     func stubborn() async throws {
         let started = StartMark()
         defer { started.remove() }
-        let script = "trap '' TERM; (while :; do sleep 60; done) & " + started.command + "while :; do sleep 60; done"
+        let script = "trap '' TERM; (while :; do sleep 600; done) & " + started.command + "while :; do sleep 600; done"
         let job = try await start(["sh", "-c", script])
         try await started.wait()
         #expect(await job.stop(grace: .milliseconds(50)) == .signalled(9))
@@ -73,7 +73,7 @@ struct JobProcessTests {
     func daemon() async throws {
         let mark = StartMark()
         defer { mark.remove() }
-        let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 60' & exit 0"])
+        let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 600' & exit 0"])
         #expect(await job.ending() == .exited(0))
         // It lives on.
         #expect(Signals.send(.kill, to: try await mark.number()))
@@ -134,12 +134,13 @@ struct JobProcessTests {
         try await withClient { client in
             let tool = ToolFixture()
             tool.interrupts.deliver(15)
-            let result = try await held(client, "sleep", "60").run(tool.context) { () async throws(CancellationError) in
+            let result = try await held(client, "sleep", "600").run(tool.context) {
+                () async throws(CancellationError) in
                 .sessionOver
             }
             // The hold may be lost before the signal is felt, and either ends the command.
             #expect(result == .ended(status: 143) || result == .lost(.sessionOver), "\(result)")
-            let kept = try await held(client, "sleep", "60").run(tool.context) { () async throws(CancellationError) in
+            let kept = try await held(client, "sleep", "600").run(tool.context) { () async throws(CancellationError) in
                 nil
             }
             #expect(kept == .ended(status: 143))
@@ -152,7 +153,7 @@ struct JobProcessTests {
             let tool = ToolFixture()
             let unwanted = Task {
                 withUnsafeCurrentTask { $0?.cancel() }
-                return try await held(client, "sleep", "60").run(tool.context) { () async throws(CancellationError) in
+                return try await held(client, "sleep", "600").run(tool.context) { () async throws(CancellationError) in
                     .sessionOver
                 }
             }

@@ -33,7 +33,7 @@ struct JobSupervisionTests {
             defer { pipe.remove() }
             // Each program of the job holds the pipe open, so that its end comes with the last of them.
             let script =
-                "exec 3>'\(pipe.path)'; trap '' TERM; timeout 60 sleep 60 & (while :; do sleep 60; done) & echo x >&3; wait"
+                "exec 3>'\(pipe.path)'; trap '' TERM; timeout 600 sleep 600 & (while :; do sleep 600; done) & echo x >&3; wait"
             let tool = try start(server, ["lock", "/l", "--grace", "100ms", "--", "sh", "-c", script])
             let reader = try await pipe.reader()
             #expect(await reader.next() == "x")
@@ -230,7 +230,7 @@ struct JobSupervisionTests {
             let log = StartMark()
             defer { log.remove() }
             let script = """
-                for i in 1 2 3; do '\(tool)' lock /l -- sh -c 'echo $0 >> "\(log.path)"; exec sleep 60' $i; done
+                for i in 1 2 3; do '\(tool)' lock /l -- sh -c 'echo $0 >> "\(log.path)"; exec sleep 600' $i; done
                 echo finished >> "\(log.path)"
                 """
             let terminal = try TerminalSession(

@@ -116,7 +116,7 @@ struct KilledToolTests {
         try await withServer { server in
             let mark = StartMark()
             defer { mark.remove() }
-            let script = "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 60' &"
+            let script = "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 600' &"
             let holder = try await Holder(server, ["lock", "/h"], script: script)
             let daemon = try await mark.number()
             defer { kill(daemon, SIGKILL) }
@@ -146,8 +146,8 @@ struct KilledToolTests {
             defer { for mark in [workerMark, daemonMark] { mark.remove() } }
             // `timeout` gives the worker a process group of its own.
             let script = """
-                timeout 60 sh -c 'echo $$ > "\(workerMark.path)"; exec sleep 60' &
-                setsid sh -c 'echo $$ > "\(daemonMark.path)"; exec sleep 60' &
+                timeout 600 sh -c 'echo $$ > "\(workerMark.path)"; exec sleep 600' &
+                setsid sh -c 'echo $$ > "\(daemonMark.path)"; exec sleep 600' &
                 """
             let holder = try await Holder(server, words, script: script)
             let (worker, daemon) = (try await workerMark.number(), try await daemonMark.number())

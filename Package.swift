@@ -318,7 +318,7 @@ let package = Package(
             name: "RecipesTestingTests",
             dependencies: [
                 "ConclaveCore", "ConclaveSystem", "ConclaveSession", "ConclaveClient", "Recipes", "RecipesTesting",
-                "ReleasedProgram", "TestLanes",
+                "ReleasedProgram", "TestFixtures", "TestLanes",
             ], path: "Tests/Client/RecipesTestingTests",
             exclude: ["Calls/README.md"], swiftSettings: strict),
         .testTarget(

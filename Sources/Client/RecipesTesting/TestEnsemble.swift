@@ -43,8 +43,16 @@ public final class TestEnsemble: Sendable {
     /// stop them automatically.
     /// - Throws: the errors of `LocalQuorum.start`.
     public static func start(servers: Int = 3, observers: Int = 0) async throws(ZooKeeperError) -> TestEnsemble {
+        try await start(servers: servers, observers: observers) { _ in }
+    }
+
+    /// Starts servers whose configuration `configure` has adjusted.
+    package static func start(
+        servers: Int = 3, observers: Int = 0, configure: @escaping @Sendable (inout ServerConfiguration) -> Void
+    ) async throws(ZooKeeperError) -> TestEnsemble {
         let clock = EnsembleClock()
         let quorum = try await LocalQuorum.start(servers: servers, observers: observers) {
+            configure(&$0)
             $0.timeOfDay = { clock.wallTime }
         }
         return TestEnsemble(quorum, clock)
@@ -100,6 +108,18 @@ public final class TestEnsemble: Sendable {
             for client in clients.lasting { group.addTask { await client.close() } }
         }
         await quorum.stop()
+    }
+
+    /// Runs `body`, and then stops the ensemble, even if `body` throws.
+    package func stop<R>(after body: (TestEnsemble) async throws -> R) async throws -> R {
+        do {
+            let result = try await body(self)
+            await stop()
+            return result
+        } catch {
+            await stop()
+            throw error
+        }
     }
 
     // MARK: Time
@@ -206,13 +226,5 @@ public final class TestEnsemble: Sendable {
 public func withTestEnsemble<R>(
     servers: Int = 3, observers: Int = 0, _ body: (TestEnsemble) async throws -> R
 ) async throws -> R {
-    let ensemble = try await TestEnsemble.start(servers: servers, observers: observers)
-    do {
-        let result = try await body(ensemble)
-        await ensemble.stop()
-        return result
-    } catch {
-        await ensemble.stop()
-        throw error
-    }
+    try await TestEnsemble.start(servers: servers, observers: observers).stop(after: body)
 }

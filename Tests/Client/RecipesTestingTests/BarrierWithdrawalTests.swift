@@ -9,9 +9,6 @@ import Testing
 /// A client enters a double barrier while the node of its last attempt waits for a connection to be removed.
 @Suite("Pending withdrawals from a double barrier", .live)
 struct BarrierWithdrawalTests {
-    /// A session that is cut off also expires in real time, which would end its withdrawal.
-    private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
-
     /// A barrier for one, whose member has withdrawn without a connection.
     private static func withdrawn(_ client: EnsembleClient, _ servers: TestEnsemble) async throws -> DoubleBarrier {
         let barrier = DoubleBarrier(client, at: "/round", count: 1)
@@ -24,7 +21,7 @@ struct BarrierWithdrawalTests {
     @Test("An attempt to enter a double barrier that times out behind a pending withdrawal sends no request")
     func timeouts() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try servers.ensembleClient(options: Self.patient)
+            let client = try servers.ensembleClient(options: .patient)
             let barrier = try await Self.withdrawn(client, servers)
             let steps = Mutex<[String]>([])
             await ClientStep.$observer.withValue({ step in steps.withLock { $0.append(step) } }) {
@@ -42,7 +39,7 @@ struct BarrierWithdrawalTests {
         arguments: [false, true])
     func goesOn(losesSession: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try servers.ensembleClient(options: Self.patient)
+            let client = try servers.ensembleClient(options: .patient)
             let barrier = try await Self.withdrawn(client, servers)
             let session = client.session
             async let entering = barrier.enter()
@@ -60,7 +57,8 @@ struct BarrierWithdrawalTests {
         arguments: [false, true])
     func ends(closes: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try servers.ensembleClient()
+            // Closing waits for the withdrawal for up to one session timeout.
+            let client = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(15)))
             let barrier = try await Self.withdrawn(client, servers)
             let entering = Task { try await barrier.enter() }
             await #expect(throws: ZooKeeperError.self) { try await barrier.enter(timeout: .milliseconds(20)) }

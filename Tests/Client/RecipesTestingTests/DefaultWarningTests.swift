@@ -16,7 +16,7 @@ struct DefaultWarningTests {
             let lines = Heard<String>()
             let line = try Line(warningLog: WarningLog { lines.put($0) })
             let client = try EnsembleClient(connectingTo: servers.connectString, options: .init()) { line.runtime() }
-            try await test(client, lines, try await servers.connect())
+            try await test(client, lines, try await servers.connect(options: .patient))
             await client.close()
         }
     }

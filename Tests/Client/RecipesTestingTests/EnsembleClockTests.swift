@@ -7,13 +7,12 @@ import Testing
 @Suite("The clock of a test ensemble", .live)
 struct EnsembleClockTests {
     private static let hour = Duration.seconds(3_600)
-    private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
 
     @Test("Advancing the test clock by an hour times out a lock waiter, while the holder keeps the lock")
     func deadline() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let grant = try await DistributedLock(try await ensemble.connect(options: Self.patient), at: "/l").acquire()
-            let other = DistributedLock(try ensemble.ensembleClient(), at: "/l")
+            let grant = try await DistributedLock(try await ensemble.connect(options: .patient), at: "/l").acquire()
+            let other = DistributedLock(try ensemble.ensembleClient(options: .patient), at: "/l")
             let waiter = Task { try await other.acquire(timeout: Self.hour) }
             try await ensemble.clock.untilWaiting()
             try await ensemble.advance(by: Self.hour / 2)
@@ -27,8 +26,8 @@ struct EnsembleClockTests {
 
     @Test("A disconnected session survives a short advance of the test clock, and expires after its timeout")
     func sessions() async throws {
-        try await withTestEnsemble { ensemble in
-            let client = try await ensemble.connect(options: Self.patient)
+        try await withPatientEnsemble { ensemble in
+            let client = try await ensemble.connect(options: .patient)
             let grant = try await DistributedLock(client, at: "/l").acquire()
             try await ensemble.cutOff(client)
             #expect(client.state == .suspended)
@@ -40,7 +39,8 @@ struct EnsembleClockTests {
             try await ensemble.advance(by: .seconds(60))
             #expect(!grant.isHeld)
             #expect(try await grant.lost() != nil)
-            let next = try await DistributedLock(try await ensemble.connect(), at: "/l").acquire(timeout: .seconds(20))
+            let next = try await DistributedLock(try await ensemble.connect(options: .patient), at: "/l").acquire(
+                timeout: .seconds(20))
             #expect(next.token > grant.token)
         }
     }
@@ -48,7 +48,7 @@ struct EnsembleClockTests {
     @Test("The test clock's time of day applies to both a client's delay queue and the servers' timestamps")
     func timeOfDay() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let client = try await ensemble.connect(options: Self.patient)
+            let client = try await ensemble.connect(options: .patient)
             ensemble.clock.setTimeOfDay(milliseconds: 1_000_000_000)
             let queue = DelayQueue<String>(client, at: "/q")
             try await queue.put("later", after: Self.hour)

@@ -90,7 +90,7 @@ struct ManualServiceTests {
             await leads.outcome()
             service.cancel()
             await isCancelled.outcome()
-            let next = MasterElection(try await servers.connect(), at: "/singletons/billing")
+            let next = MasterElection(try await servers.connect(options: .patient), at: "/singletons/billing")
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: "/singletons/billing")) {
                 try await next.campaign(timeout: .milliseconds(300))
             }
@@ -114,7 +114,7 @@ struct ManualServiceTests {
             }
             let failing = services
             await #expect(throws: Failure.self) { try await failing.elected() }
-            let election = MasterElection(try await servers.connect(), at: "/singletons/billing")
+            let election = MasterElection(try await servers.connect(options: .patient), at: "/singletons/billing")
             #expect(try await election.candidates().isEmpty)
         }
     }

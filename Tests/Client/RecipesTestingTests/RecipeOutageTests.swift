@@ -9,8 +9,6 @@ import Testing
 /// Queues, double barriers, monitors and boards while servers are away, sessions are lost and clients close.
 @Suite("Recipes during outages and lost sessions", .live)
 struct RecipeOutageTests {
-    private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
-
     /// Ends the session of a client that has no connection, so that it has sent nothing meanwhile.
     private static func lose(_ session: ZooKeeperClient, _ servers: TestEnsemble) async throws {
         try await servers.advance(by: session.sessionTimeout * 2)
@@ -21,7 +19,9 @@ struct RecipeOutageTests {
     @Test("Queue calls that wait for an item, for capacity or for a connection continue in the next session")
     func queues() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let (ensemble, other) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
+            let (ensemble, other) = (
+                try servers.ensembleClient(options: .patient), try await servers.connect(options: .patient)
+            )
             let (empty, full) = (
                 DistributedQueue<String>(ensemble, at: "/empty"),
                 DistributedQueue<String>(ensemble, at: "/full", limit: 1)
@@ -49,7 +49,9 @@ struct RecipeOutageTests {
     @Test("A double barrier member keeps waiting to leave after its session is replaced")
     func barrier() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let (ensemble, client) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
+            let (ensemble, client) = (
+                try servers.ensembleClient(options: .patient), try await servers.connect(options: .patient)
+            )
             let other = DoubleBarrier(client, at: "/round", count: 2)
             async let entering = DoubleBarrier(ensemble, at: "/round", count: 2).enter()
             let (second, first) = (try await other.enter(), try await entering)
@@ -72,7 +74,7 @@ struct RecipeOutageTests {
     @Test("A double barrier scope throws sessionExpired if its session is lost while the body runs")
     func barrierScope() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let ensemble = try servers.ensembleClient()
+            let ensemble = try servers.ensembleClient(options: .patient)
             let error = await #expect(throws: ZooKeeperError.self) {
                 try await DoubleBarrier(ensemble, at: "/round", count: 1).together {
                     let session = ensemble.session
@@ -89,15 +91,15 @@ struct RecipeOutageTests {
         arguments: [false, true])
     func heartbeats(_ losesSession: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let ensemble = try servers.ensembleClient(options: Self.patient)
-            let member = try await Group(try await servers.connect(options: Self.patient), at: "/workers").join(as: "a")
+            let ensemble = try servers.ensembleClient(options: .patient)
+            let member = try await Group(try await servers.connect(options: .patient), at: "/workers").join(as: "a")
             let monitor = HeartbeatMonitor(ensemble, at: "/workers", deadAfter: .seconds(3_600))
             var reports = monitor.reports.makeAsyncIterator()
             #expect(try await reports.next()?.changed.map(\.condition) == [.alive])
             let session = ensemble.session
             // All but ten seconds of the hour passes while the monitor is connected, and it sees that when somebody joins.
             try await servers.advance(by: .seconds(3_590))
-            let group = Group(try await servers.connect(options: Self.patient), at: "/workers")
+            let group = Group(try await servers.connect(options: .patient), at: "/workers")
             let second = try await group.join(as: "b")
             #expect(try await reports.next()?.changed.map(\.name) == ["b"])
 
@@ -124,7 +126,7 @@ struct RecipeOutageTests {
         arguments: [false, true])
     func lastReport(_ endsInOutage: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let ensemble = try servers.ensembleClient()
+            let ensemble = try servers.ensembleClient(options: .patient)
             let session = ensemble.session
             try await ProgressBoard(ensemble, at: "/board").withWorker("a", total: 3) { worker in
                 try await servers.cutOff(session)
@@ -132,7 +134,7 @@ struct RecipeOutageTests {
                 worker.advance(by: 3)
             }
             if endsInOutage { try await Self.lose(session, servers) }
-            let console = ProgressBoard(try await servers.connect(), at: "/board")
+            let console = ProgressBoard(try await servers.connect(options: .patient), at: "/board")
             let summary = try await console.summaries.first { $0.count(.finished) == 1 }
             #expect(summary?.done == 3)
         }
@@ -141,7 +143,9 @@ struct RecipeOutageTests {
     @Test("After a lost session, closing still cancels a member's body and waits for it", arguments: [false, true])
     func closingSuccessor(_ isWorker: Bool) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let (ensemble, other) = (try servers.ensembleClient(), try await servers.connect(options: Self.patient))
+            let (ensemble, other) = (
+                try servers.ensembleClient(options: .patient), try await servers.connect(options: .patient)
+            )
             let (begun, ended) = (OneShot<Void>(), OneShot<Void>())
             let body: @Sendable () async throws -> Void = {
                 begun.fire(())
@@ -175,7 +179,9 @@ struct RecipeOutageTests {
         arguments: Work.allCases)
     func closing(_ work: Work) async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let (client, other) = (try await servers.connect(), try await servers.connect())
+            let (client, other) = (
+                try await servers.connect(options: .patient), try await servers.connect(options: .patient)
+            )
             let (begun, state) = (OneShot<Void>(), OneShot<SessionState>())
             let body: @Sendable () async throws -> Void = {
                 begun.fire(())

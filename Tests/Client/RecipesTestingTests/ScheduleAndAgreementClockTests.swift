@@ -7,8 +7,6 @@ import Testing
 
 @Suite("Schedules and agreements on a test clock", .live)
 struct ScheduleAndAgreementClockTests {
-    private static let patient = ZooKeeperClient.Options(sessionTimeout: .seconds(60))
-
     /// Tells its steps, and never ends the one that the change names.
     private struct Party: AgreementParticipant {
         let channel = AsyncStream<String>.makeStream()
@@ -31,7 +29,7 @@ struct ScheduleAndAgreementClockTests {
             let start: Int64 = 1_806_062_400_000
             ensemble.clock.setTimeOfDay(milliseconds: start)
             let table = try Timetable("30 2 * * *", timeZone: "CET-1CEST,M3.5.0,M10.5.0/3")
-            let schedule = Schedule(try ensemble.ensembleClient(options: Self.patient), at: "/nightly", table)
+            let schedule = Schedule(try ensemble.ensembleClient(options: .patient), at: "/nightly", table)
             let (runs, report) = AsyncStream<Int64>.makeStream()
             let task = Task { try await schedule.run { report.yield(($0.dueMilliseconds - start) / 60_000) } }
             for minutes: Int64 in [13 * 60 + 30, 37 * 60, 60 * 60 + 30] {
@@ -47,8 +45,8 @@ struct ScheduleAndAgreementClockTests {
     @Test("If an agreement's coordinator dies, a participant aborts at the timeout and not before")
     func deadCoordinator() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let (party, doomed) = (Party(), try await ensemble.connect(options: Self.patient))
-            let side = Agreement<String>(try await ensemble.connect(options: Self.patient), at: "/a")
+            let (party, doomed) = (Party(), try await ensemble.connect(options: .patient))
+            let side = Agreement<String>(try await ensemble.connect(options: .patient), at: "/a")
             Task { try await side.participate(as: "p", party) }
             let proposal = Task {
                 try await Agreement<String>(doomed, at: "/a").propose(
@@ -69,7 +67,7 @@ struct ScheduleAndAgreementClockTests {
     @Test("A proposal made while all servers are down fails with operationTimeout, meaning an unknown outcome")
     func outage() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let client = try await ensemble.connect(options: Self.patient)
+            let client = try await ensemble.connect(options: .patient)
             await ensemble.quorum.killAll()
             let proposal = Task { try await Agreement<String>(client, at: "/a").propose("", id: "1", to: ["p"]) }
             for _ in 0..<2 {
@@ -83,7 +81,7 @@ struct ScheduleAndAgreementClockTests {
     @Test("A change that is proposed again keeps the timeout of its first proposal")
     func secondProposal() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let side = Agreement<String>(try await ensemble.connect(options: Self.patient), at: "/a")
+            let side = Agreement<String>(try await ensemble.connect(options: .patient), at: "/a")
             let first = Task { try await side.propose("x", id: "1", to: ["p"], timeout: .seconds(3_600)) }
             try await until { try await side.status(of: "1") != nil }
             first.cancel()
@@ -104,7 +102,7 @@ struct ScheduleAndAgreementClockTests {
     @Test("An agreement prunes old changes, except a change that a participant has prepared but not carried out")
     func forgetting() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let client = try await ensemble.connect(options: Self.patient)
+            let client = try await ensemble.connect(options: .patient)
             let side = Agreement<String>(client, at: "/a", history: 1)
             Task { try await Agreement<String>(client, at: "/a", history: .max).participate(as: "p", Party()) }
             _ = try await side.propose("commit", id: "stuck", to: ["p"], timeout: .seconds(100))

@@ -2,6 +2,7 @@ import ConclaveCore
 import Recipes
 import RecipesTesting
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 
@@ -39,13 +40,15 @@ struct TestEnsembleTests {
         "Under every ensemble fault, a lock has one holder at a time and no guarded increment is lost",
         arguments: EnsembleFault.allCases)
     func lock(fault: EnsembleFault) async throws {
-        try await withTestEnsemble { ensemble in
-            let onlooker = try await ensemble.connect()
+        try await withPatientEnsemble { ensemble in
+            // A client leaves a paused server after two thirds of its session timeout, so this one cannot be long.
+            let options = ZooKeeperClient.Options(sessionTimeout: .seconds(15))
+            let onlooker = try await ensemble.connect(options: options)
             try await onlooker.create("/count", Array("0".utf8))
             let register = Register()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<2 {
-                    let client = try await ensemble.connect()
+                    let client = try await ensemble.connect(options: options)
                     group.addTask { while register.counted < 12 { try await Self.takeTurn(client, register) } }
                 }
                 try await Self.wait(for: 4, with: onlooker)
@@ -105,7 +108,9 @@ struct TestEnsembleTests {
     @Test("A session that the test ensemble expires loses its lock, and the next waiter acquires it")
     func expired() async throws {
         try await withTestEnsemble(servers: 1) { ensemble in
-            let (first, second) = (try await ensemble.connect(), try await ensemble.connect())
+            let (first, second) = (
+                try await ensemble.connect(options: .patient), try await ensemble.connect(options: .patient)
+            )
             let grant = try await DistributedLock(first, at: "/lock").acquire()
             async let next = DistributedLock(second, at: "/lock").acquire()
             try await ensemble.expire(first)
@@ -117,8 +122,8 @@ struct TestEnsembleTests {
 
     @Test("Stopping a test ensemble after a partition and a crash closes its sessions and stops all servers")
     func brokenEnd() async throws {
-        let ensemble = try await TestEnsemble.start(servers: 3, observers: 1)
-        let client = try await ensemble.connect()
+        let ensemble = try await TestEnsemble.start(servers: 3, observers: 1) { $0.tolerateFreezes() }
+        let client = try await ensemble.connect(options: .patient)
         try await ensemble.inflict(.leaderCutOff)
         try await ensemble.inflict(.followerKilled)
         await ensemble.stop()

@@ -22,7 +22,7 @@ struct UnreadableSettingTests {
     @Test("A live setting catches up with a change for which the server sent no notification")
     func missedChange() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try await servers.connect()
+            let client = try await servers.connect(options: .patient)
             let setting = LiveConfiguration(client, at: "/motd", default: "default")
             try await setting.shared.publish("first")
             try await advance(servers, client) { setting.value == "first" }
@@ -39,7 +39,7 @@ struct UnreadableSettingTests {
     @Test("A live setting that starts without read permission throws from ready, and recovers once it is granted")
     func refusedAtFirst() async throws {
         try await withTestEnsemble(servers: 1) { servers in
-            let client = try await servers.connect()
+            let client = try await servers.connect(options: .patient)
             try await SharedConfiguration<String>(client, at: "/motd").publish("first")
             _ = try await client.setACL(of: "/motd", to: Self.unreadable)
             let setting = LiveConfiguration(client, at: "/motd", default: "default")

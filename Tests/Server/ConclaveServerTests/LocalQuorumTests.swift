@@ -177,7 +177,7 @@ struct LocalQuorumTests {
 
     @Test("A paused leader is replaced without losing acknowledged writes, and rejoins when it resumes")
     func pausedLeader() async throws {
-        try await withQuorum(configure: { $0.ensemble?.syncLimitTicks = 10 }) { quorum in
+        try await withQuorum { quorum in
             let leader = try await quorum.untilLeader()
             // Not to the one that will not answer: noticing that would take two thirds of the session's time-out.
             let others = try quorum.servers.filter { $0 != leader }.map { try quorum.connectString(of: $0) }

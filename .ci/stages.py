@@ -195,6 +195,8 @@ STAGES = [
         "mkdir -p .build; clang -Wall -Werror -fPIC -c .ci/sanitized_mutex.c -o .build/sanitized_mutex.o",
         ("SWIFT_BACKTRACE=enable=no CONCLAVE_TEST_SERVERS=bundled CONCLAVE_BUILD_ONLY=RecipesTests,ConclaveClientTests "
          "swift test --scratch-path .build/sanitized --sanitize=thread -Xlinker .build/sanitized_mutex.o "
+         # The sanitizer slows a server so much that its clients would time out beside eleven other tests.
+         "--no-parallel "
          # These tests ask the C library for the size of its heap, which the sanitizer replaces.
          "--skip 'ManyWaitersTests/(lock|writers|semaphore)'"),
     ], limit_minutes=60),

@@ -219,7 +219,7 @@ struct BarrierFaultTests {
     func mayBeCounted(isDouble: Bool, expires: Bool) async throws {
         try await Live.run { live in
             let (ensemble, peer) = (try EnsembleClient(connectingTo: LiveServer.servers), try await live.connect())
-            let timeout: Duration? = expires ? nil : .seconds(3)
+            let timeout: Duration? = expires ? nil : .seconds(10)
             let waiting = startTask {
                 if isDouble {
                     return try await DoubleBarrier(ensemble, at: live.path, count: 2).together(timeout: timeout) {}

@@ -67,7 +67,8 @@ struct MultiLockTests {
     @Test("A multi-lock refuses an empty, oversized or repeated list of paths, and a lock that its task holds")
     func refused() async throws {
         try await Live.run { live in
-            let client = try await live.connect()
+            // Under the thread sanitizer, the server needs seconds for the largest multi-lock.
+            let client = try await live.connect(options: .init(sessionTimeout: .seconds(40)))
             let tooMany = (0...MultiLock.memberLimit).map { live.path + "/\($0)" }
             for paths in [[], tooMany, [live.path, live.path]] {
                 _ = await #expect(throws: ZooKeeperError.self) { try await MultiLock(client, at: paths).acquire() }

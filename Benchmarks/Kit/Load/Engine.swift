@@ -21,6 +21,9 @@ package struct Engine: Sendable {
     /// With a fixed rate, how long to wait for answers after the end. Requests that are still unanswered then count as
     /// failed.
     var patienceMilliseconds: Int64 = 10_000
+    /// A pipelined run without a fixed rate goes on after its time until it has counted this many answers. Tests set
+    /// it, because a stalled machine may deliver no answer within their short runs.
+    var minimumAnswers = 0
 
     /// - Parameter server: the processes whose processor time and memory are measured too.
     package init(
@@ -84,7 +87,7 @@ package struct Engine: Sendable {
         if run.lanes.count == 1, workload.depth == 1 {
             return try awaitedLoop(run.lanes[0], begin, end, &workload, &run)
         }
-        while now < end {
+        while now < end || run.histogram.count + run.failures.count < minimumAnswers {
             try run.poller.wait(until: Instant(nanoseconds: now + 1_000_000_000))
             now = SystemClock.now().nanoseconds
             if now >= begin { run.begin(at: now) }

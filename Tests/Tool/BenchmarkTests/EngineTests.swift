@@ -41,8 +41,10 @@ struct EngineTests {
     }
 
     private func engine(_ address: SocketAddress, milliseconds: Int64, rate: Double? = nil) -> Engine {
-        Engine(
+        var engine = Engine(
             address: address, server: nil, warmUpMilliseconds: 0, measuredMilliseconds: milliseconds, rate: rate)
+        (engine.minimumAnswers, engine.patienceMilliseconds) = (100, 120_000)
+        return engine
     }
 
     @Test(

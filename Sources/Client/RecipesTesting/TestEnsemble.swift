@@ -111,7 +111,7 @@ public final class TestEnsemble: Sendable {
     }
 
     /// Runs `body`, and then stops the ensemble, even if `body` throws.
-    package func stop<R>(after body: (TestEnsemble) async throws -> R) async throws -> R {
+    package func runAndStop<R>(_ body: (TestEnsemble) async throws -> R) async throws -> R {
         do {
             let result = try await body(self)
             await stop()
@@ -226,5 +226,5 @@ public final class TestEnsemble: Sendable {
 public func withTestEnsemble<R>(
     servers: Int = 3, observers: Int = 0, _ body: (TestEnsemble) async throws -> R
 ) async throws -> R {
-    try await TestEnsemble.start(servers: servers, observers: observers).stop(after: body)
+    try await TestEnsemble.start(servers: servers, observers: observers).runAndStop(body)
 }

@@ -10,5 +10,5 @@ extension ZooKeeperClient.Options {
 
 /// Runs a body with three servers that keep their leader when the machine freezes for two seconds.
 func withPatientEnsemble(_ body: (TestEnsemble) async throws -> Void) async throws {
-    try await TestEnsemble.start { $0.tolerateFreezes() }.stop(after: body)
+    try await TestEnsemble.start { $0.tolerateFreezes() }.runAndStop(body)
 }

@@ -41,7 +41,7 @@ struct TestEnsembleTests {
         arguments: EnsembleFault.allCases)
     func lock(fault: EnsembleFault) async throws {
         try await withPatientEnsemble { ensemble in
-            // A client leaves a paused server after two thirds of its session timeout, so this one cannot be long.
+            // A client leaves a paused server after two thirds of its session timeout, so these sessions are short.
             let options = ZooKeeperClient.Options(sessionTimeout: .seconds(15))
             let onlooker = try await ensemble.connect(options: options)
             try await onlooker.create("/count", Array("0".utf8))
@@ -102,6 +102,14 @@ struct TestEnsembleTests {
             let (node, change) = try await client.watchData(at: "/count")
             if Int(String(decoding: node.bytes, as: UTF8.self)) ?? 0 >= count { return }
             _ = try await change.fired()
+        }
+    }
+
+    @Test("By default, a test ensemble has three servers and sessions of five seconds")
+    func defaults() async throws {
+        try await withTestEnsemble { ensemble in
+            let client = try await ensemble.connect()
+            #expect(ensemble.quorum.running == [1, 2, 3] && client.sessionTimeout == .seconds(5))
         }
     }
 

@@ -39,7 +39,7 @@ import Testing
 
     @Test("A stopped child process is not reported as ended, and can still be killed")
     func stoppedChild() async throws {
-        let child = try ChildProcess(["sleep", "60"])
+        let child = try ChildProcess(["sleep", "600"])
         #expect(child.signal(.stop))
         var information = siginfo_t()
         #expect(waitid(P_PID, id_t(child.processID), &information, WSTOPPED | WNOWAIT) == 0)

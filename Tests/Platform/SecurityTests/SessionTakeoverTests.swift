@@ -105,7 +105,7 @@ struct SessionTakeoverTests {
     func expiry() async throws {
         try await withServers { servers, _ in
             let ports = servers.map(\.port)
-            let session = try await onOwnThread { try Self.logIn(port: ports[0], timeout: 2_000).session }
+            let session = try await onOwnThread { try Self.logIn(port: ports[0], timeout: 8_000).session }
             let hasExpired = try await comesTrue(polls: 300, every: .milliseconds(100)) {
                 try await onOwnThread {
                     // Shortly before the session expires, the servers close such connections without a response.

@@ -56,8 +56,8 @@ struct ToolFixture: Sendable {
     }
 
     /// Waits until a running command has written at least `count` lines, and returns all its lines.
-    func lines(_ count: Int) async throws -> [String] {
-        try await until { output.text.split(separator: "\n").count >= count }
+    func lines(_ count: Int, sourceLocation: SourceLocation = #_sourceLocation) async throws -> [String] {
+        try await until(sourceLocation: sourceLocation) { output.text.split(separator: "\n").count >= count }
         return output.text.split(separator: "\n").map(String.init)
     }
 

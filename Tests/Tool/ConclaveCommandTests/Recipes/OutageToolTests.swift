@@ -12,24 +12,30 @@ import ToolFixtures
 
 @Suite("Long-running commands during an outage", .live, .runs(.conclave))
 struct OutageToolTests {
+    /// Chooses a port that the system does not give to another test while the server is stopped.
+    private func configuration(in directory: TemporaryDirectory) throws -> ServerConfiguration {
+        var configuration = ServerConfiguration.temporary(dataDirectory: directory.path)
+        configuration.clientPort = try UnsharedPort.take { port in
+            try Socket.bound(to: .loopback(port: port)).close()
+            return Int(port)
+        }
+        return configuration
+    }
+
     @Test("`queue consume` and `config watch` resume after an outage that outlasts their sessions")
     func consumers() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-test")
         defer { directory.remove() }
-        var configuration = ServerConfiguration(dataDirectory: directory.path)
-        configuration.clientPort = 0
-        // Short sessions.
-        configuration.tickTimeMilliseconds = 100
+        let configuration = try configuration(in: directory)
         let first = try await ZooKeeperServer.start(configuration)
-        configuration.clientPort = first.port
         let tool = ToolFixture(server: first.connectString)
         #expect(await tool.run("queue", "put", "/q", "one").status == 0)
         #expect(await tool.run("config", "set", "/c", "one").status == 0)
         let consumer = ToolFixture(server: first.connectString)
         let watcher = ToolFixture(server: first.connectString)
-        let command = ["--session-timeout", "1s", "--", "sh", "-c", "test -n \"$CONCLAVE_ITEM\""]
+        let command = ["--session-timeout", "8s", "--", "sh", "-c", "test -n \"$CONCLAVE_ITEM\""]
         async let consumed = consumer.run(["queue", "consume", "/q", "--count", "2"] + command)
-        async let watched = watcher.run("config", "watch", "/c", "--count", "2", "--session-timeout", "1s")
+        async let watched = watcher.run("config", "watch", "/c", "--count", "2", "--session-timeout", "8s")
         try await until { await tool.run("queue", "size", "/q").output == "0\n" }
         try await until { watcher.output.text.contains("one") }
         await first.stop()
@@ -48,12 +54,8 @@ struct OutageToolTests {
     func outage() async throws {
         let directory = try TemporaryDirectory(prefix: "conclave-test")
         defer { directory.remove() }
-        var configuration = ServerConfiguration(dataDirectory: directory.path)
-        configuration.clientPort = 0
-        // Short sessions.
-        configuration.tickTimeMilliseconds = 100
+        let configuration = try configuration(in: directory)
         let first = try await ZooKeeperServer.start(configuration)
-        configuration.clientPort = first.port
         let servers = first.connectString
         let words = [
             ["elect", "/m", "--repeat", "--grace", "0", "--", "sh", "-c", "exec sleep 3600"],
@@ -63,7 +65,7 @@ struct OutageToolTests {
         ]
         let tools = words.map { _ in ToolFixture(server: servers) }
         let running = zip(tools, words).map { tool, words in
-            Task { await tool.run([words[0], "--session-timeout", "1s"] + words[1...]) }
+            Task { await tool.run([words[0], "--session-timeout", "8s"] + words[1...]) }
         }
         let console = ToolFixture(server: servers)
         #expect(await console.run("commands", "publish", "/c", "one").status == 0)

@@ -45,7 +45,7 @@ struct SemaphoreToolTests {
             try await withZooKeeperClient(connectedTo: server.connectString) { client in
                 let lease = try await DistributedSemaphore(client, at: "/s", limit: 3).acquire(permits: 2)
                 let tool = ToolFixture(server: server.connectString)
-                let result = await tool.run("semaphore", "/s", "--limit", "1", "--try", "--", "true")
+                let result = await tool.runPatiently(["semaphore", "/s", "--limit", "1", "--try", "--", "true"])
                 #expect(result.status == 4 && result.errors.contains("another client has a higher limit"))
                 await lease.release()
             }

@@ -415,3 +415,9 @@ if let names = Context.environment["CONCLAVE_BUILD_ONLY"], !names.isEmpty {
         target.swiftSettings?.append(.unsafeFlags(wholeModule, .when(configuration: .debug)))
     }
 }
+
+// A release build tries many seeds quickly. It leaves the tests themselves unoptimised, because Swift 6.3 miscompiles
+// `TaskLocal.withValue` for a closure such as `ClientStep.observer`, which only tests bind.
+for target in package.targets where target.isTest && target.name != "SweepTests" {
+    target.swiftSettings?.append(.unsafeFlags(["-Onone"], .when(configuration: .release)))
+}

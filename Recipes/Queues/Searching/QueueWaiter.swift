@@ -40,11 +40,14 @@ struct QueueWaiter: QueuePart {
         while true {
             do throws(ZooKeeperError) {
                 let draws = reader.draws
-                let (isLong, ignored) = (listing.isLong, reader.ignored)
+                let isLong = listing.isLong
+                var ignored = reader.ignored
                 let look =
                     isLong
                     ? try await watchLongQueue(attempt)
                     : try await watchQueue(predicted, all: !ignored.isEmpty, attempt)
+                // The queue's node may have been recreated meanwhile, and an ignored name given to a new item.
+                ignored.formIntersection(reader.ignored)
                 var free = look.items
                 free.names.removeAll { look.claimed.contains($0.text) }
                 let useful = ignored.isEmpty ? free.names : free.names.filter { !ignored.contains($0.text) }

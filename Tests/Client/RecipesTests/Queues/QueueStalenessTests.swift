@@ -114,6 +114,34 @@ struct QueueStalenessTests {
         }
     }
 
+    @Test("A waiting consumer gets an item whose name is reused just before the server lists the queue")
+    func recreatedDuringListing() async throws {
+        try await Live.run { live in
+            let (client, other) = (try await live.connect(), try await live.connect())
+            try await other.ensurePath(live.path)
+            let unreadable = try await other.create(
+                live.path + "/qn-", [], mode: .persistentSequential, acl: [ACL(.write, for: .anyone)])
+            let (isInLine, lists, mayGoOn) = (OneShot<Void>(), OneShot<Void>(), OneShot<Void>())
+            let taking = startTask {
+                try await ClientStep.$observer.withValue({ step in
+                    if step.contains("/takers") { isInLine.fire(()) }
+                    guard isInLine.value != nil, step.hasPrefix("send getChildren"), step.hasSuffix(live.path) else {
+                        return
+                    }
+                    lists.fire(())
+                    await mayGoOn.outcome()
+                }) {
+                    try await DistributedQueue<String>(client, at: live.path).take(timeout: .seconds(120))
+                }
+            }
+            try await lists.wait()
+            try await other.transaction([.delete(unreadable.path), .delete(live.path)])
+            try await DistributedQueue<String>(other, at: live.path).put("new")
+            mayGoOn.fire(())
+            #expect(try await taking.value == "new")
+        }
+    }
+
     @Test("The claim on an item that another library has taken does not block a new item of the same name")
     func orphanedClaim() async throws {
         try await Live.run { live in

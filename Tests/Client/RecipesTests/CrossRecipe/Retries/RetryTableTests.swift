@@ -77,8 +77,9 @@ struct RetryTableTests {
         if fault != .lostReplyAlone { struck.observe { interrupted.cancel() } }
         if fault == .crash { struck.observe { isOver.fire(()) } }
         try await isOver.wait()
-        if struck.value == nil { await first.cleaner.waitUntilIdle() }
-        guard struck.value != nil else {
+        // On real sockets, the use can fail before the relay's thread has fired `struck`.
+        if count.value < request { await first.cleaner.waitUntilIdle() }
+        guard count.value >= request else {
             relay.screenRequests(nil)
             try await interrupted.value
             return false

@@ -37,8 +37,8 @@ def flags(setting: dict[str, Any]) -> list[str]:
     """Refuses a setting that it does not know: a check with other settings than the build's would prove nothing."""
     (kind, arguments), = setting["kind"].items()
     value = arguments.get("_0")
-    if kind == "unsafeFlags" and value[0] == "-whole-module-optimization":
-        # These flags only choose how the files of a test target are divided among compiler processes.
+    if kind == "unsafeFlags" and value[0] in ("-whole-module-optimization", "-Onone"):
+        # These flags only choose how the code of a test target is generated, which does not affect a type check.
         return []
     known = {
         "swiftLanguageMode": ["-swift-version", value],

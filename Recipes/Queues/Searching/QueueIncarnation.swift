@@ -13,12 +13,24 @@ struct QueueIncarnation: Sendable {
     /// Detects reconnections, after which requests can overtake the watch's event.
     private let connection: ConnectionMonitor
 
-    /// Reads the node's `Stat` and sets a watch on it, in one request.
-    init(at path: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
-        connection = ConnectionMonitor(of: client)
-        let (stat, watch) = try await OptionalWatches(of: client).watchExists(path)
-        created = stat?.czxid
-        self.watch = watch
+    /// A request that reads the node's `Stat` and sets a watch on it. The server executes it before every request that
+    /// is sent later, so the incarnation covers all that those requests read.
+    struct Request {
+        private let connection: ConnectionMonitor
+        private let answer: Pending<(stat: Stat?, change: Watch)>
+
+        /// Sends the request without waiting for its answer.
+        init(at path: String, _ client: ZooKeeperClient) async {
+            connection = ConnectionMonitor(of: client)
+            var pipeline = Pipeline(client)
+            answer = pipeline.watchExistsShared(path)
+            await pipeline.send(.soon)
+        }
+
+        func value() async throws(ZooKeeperError) -> QueueIncarnation {
+            let (stat, watch) = try await answer.value()
+            return QueueIncarnation(created: stat?.czxid, watch: watch, connection: connection)
+        }
     }
 
     /// Whether the node is still known to be the same: the watch has not fired and the connection has not been lost.

@@ -119,21 +119,21 @@ final class QueueReader: QueuePart {
 
     /// Runs a search, stores its results in the window, and returns whether it found a free item.
     ///
-    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. It is then read concurrently with the
-    ///   search.
+    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. Its request then precedes all that the
+    ///   search reads, so the search does not use the older `snapshot`.
     private func run(
         _ search: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool, isFirst: Bool
     ) async -> Result<Bool, ZooKeeperError> {
-        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
-        // before it is taken.
-        async let look = isFirst ? try? QueueIncarnation(at: nodes.items, client) : nil
+        let request = isFirst ? await QueueIncarnation.Request(at: nodes.items, client) : nil
         let result: Result<QueueSearch, ZooKeeperError>
         do throws(ZooKeeperError) {
-            result = .success(try await complete(search, snapshot, claims: claims))
+            result = .success(try await complete(search, isFirst ? nil : snapshot, claims: claims))
         } catch {
             result = .failure(error)
         }
-        let incarnation = await look
+        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
+        // before it is taken.
+        let incarnation = try? await request?.value()
         state.withLock { state in
             if let incarnation { state.incarnation = incarnation }
             // In a priority or delay queue a new item can come first, so a result that no caller waits for would be
@@ -209,7 +209,7 @@ final class QueueReader: QueuePart {
     /// next take.
     func renewIncarnation() async throws(ZooKeeperError) {
         guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
-        let new = try await QueueIncarnation(at: nodes.items, client)
+        let new = try await QueueIncarnation.Request(at: nodes.items, client).value()
         state.withLock { state in
             guard state.search == nil, state.incarnation?.isCurrent == false else { return }
             state.incarnation = new

@@ -157,16 +157,6 @@ package final class SessionDriver: Sendable {
         return (outcome, PersistentWatch(path: path, driver: self, id: id, events: events))
     }
 
-    /// Sets a one-shot existence watch without replacing a persistent watch on the path; see
-    /// `SessionMachine.submitSharedExistenceWatch`.
-    func addSharedExistenceWatch(_ path: String, at full: NodePath) async -> (RequestOutcome, Watch) {
-        let (watch, id) = makeWatch(at: path)
-        let outcome = await outcome("exists", path) { (state, now) throws(RequestFailure) in
-            try state.machine.submitSharedExistenceWatch(id, at: full, now: now)
-        }
-        return (outcome, watch)
-    }
-
     /// Creates the client-side handle of a one-shot watch, which a later request sets on the server.
     func makeWatch(at path: String) -> (Watch, WatcherID) {
         let cell = WatchCell()

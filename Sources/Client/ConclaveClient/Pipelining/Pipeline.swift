@@ -116,6 +116,13 @@ package struct Pipeline {
         }
     }
 
+    /// Works like ``watchExists(_:)``, but leaves a persistent watch at the same path in place; see
+    /// `SessionMachine.submitSharedExistenceWatch`.
+    package mutating func watchExistsShared(_ path: String) -> Pending<(stat: Stat?, change: Watch)> {
+        defer { calls[calls.count - 1].isSharedExistenceWatch = true }
+        return watchExists(path)
+    }
+
     package mutating func watchData(at path: String) -> Pending<(node: NodeData, change: Watch)> {
         watch(.data, "getData", path, { .getData(path: $0, watch: true) }) {
             driver, outcome, watch throws(ZooKeeperError) in (try driver.data(outcome, path), watch)
@@ -227,6 +234,7 @@ struct PipelinedRequest {
     /// The request to send, or `nil` if the call's arguments are invalid.
     let request: ClientRequest?
     var interest: WatchInterest?
+    var isSharedExistenceWatch = false
     /// Whether the call is reported to the client's instruments.
     var isInstrumented = true
 }

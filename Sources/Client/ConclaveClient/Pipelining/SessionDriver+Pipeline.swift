@@ -14,7 +14,12 @@ extension SessionDriver {
             do throws(RequestFailure) {
                 for each in requests {
                     guard let request = each.request else { continue }
-                    let id = try state.machine.submit(request, watching: each.interest, now: now)
+                    let id =
+                        if each.isSharedExistenceWatch, let interest = each.interest {
+                            try state.machine.submitSharedExistenceWatch(interest.watcher, at: interest.path, now: now)
+                        } else {
+                            try state.machine.submit(request, watching: each.interest, now: now)
+                        }
                     state.pipelined[id] = each.call.outcome
                     ids.append(id)
                 }

@@ -37,11 +37,4 @@ package struct OptionalWatches: Sendable {
             return nil
         }
     }
-
-    /// Works like ``ZooKeeperClient/watchExists(_:)``, but leaves a persistent watch at the same path in place.
-    package func watchExists(_ path: String) async throws(ZooKeeperError) -> (stat: Stat?, change: Watch) {
-        let driver = client.driver
-        let (outcome, change) = await driver.addSharedExistenceWatch(path, at: try driver.fullPath(path, for: "exists"))
-        return (try driver.existence(outcome, path), change)
-    }
 }

@@ -142,6 +142,74 @@ struct QueueStalenessTests {
         }
     }
 
+    @Test("A new consumer gets an item whose name is reused just before the consumer watches the queue's node")
+    func recreatedBeforeWatch() async throws {
+        try await Live.run { live in
+            let (client, other) = (try await live.connect(), try await live.connect())
+            try await other.ensurePath(live.path)
+            // The first search of a session sends an `exists` request for another purpose.
+            #expect(try await DistributedQueue<String>(client, at: live.path).tryTake() == nil)
+            let unreadable = try await other.create(
+                live.path + "/qn-", [], mode: .persistentSequential, acl: [ACL(.write, for: .anyone)])
+            let (watches, mayGoOn) = (OneShot<Void>(), OneShot<Void>())
+            let taking = startTask {
+                try await ClientStep.$observer.withValue({ step in
+                    if step == "send exists \(live.path)", watches.fire(()) { await mayGoOn.outcome() }
+                }) {
+                    try await DistributedQueue<String>(client, at: live.path).take(timeout: .seconds(120))
+                }
+            }
+            try await watches.wait()
+            // A search that did not wait for the watch would need fewer round trips than these.
+            for _ in 0..<10 { try await client.sync() }
+            try await other.transaction([.delete(unreadable.path), .delete(live.path)])
+            try await DistributedQueue<String>(other, at: live.path).put("new")
+            try await client.sync()
+            mayGoOn.fire(())
+            #expect(try await taking.value == "new")
+        }
+    }
+
+    @Test("A consumer that wakes for an item of a deleted queue gets a later item of the same name")
+    func recreatedAfterListing() async throws {
+        try await Live.run { live in
+            let (client, other) = (try await live.connect(), try await live.connect())
+            try await other.ensurePath(live.path)
+            let producer = DistributedQueue<String>(other, at: live.path)
+            let isInLine = OneShot<Void>()
+            // The consumer pauses before its first listing in the line, after that listing, and before it waits again.
+            let (items, claims) = ("getChildren \(live.path)", "getChildren \(live.path)-state/claims")
+            let pauses = ["send \(items)", "answer \(items)", "send \(claims)"].map {
+                (step: $0, begins: OneShot<Void>(), ends: OneShot<Void>())
+            }
+            let taking = startTask {
+                try await ClientStep.$observer.withValue({ step in
+                    if step.contains("/takers") { isInLine.fire(()) }
+                    guard isInLine.value != nil, let pause = pauses.first(where: { $0.begins.value == nil }),
+                        pause.step == step
+                    else { return }
+                    pause.begins.fire(())
+                    await pause.ends.outcome()
+                }) {
+                    try await DistributedQueue<String>(client, at: live.path).take(timeout: .seconds(120))
+                }
+            }
+            func during(pause index: Int, _ change: () async throws -> Void) async throws {
+                defer { pauses[index].ends.fire(()) }
+                try await pauses[index].begins.wait()
+                try await change()
+                try await client.sync()
+            }
+            try await during(pause: 0) { try await producer.put("old") }
+            try await during(pause: 1) {
+                try await Self.renew(live.path, with: [], other)
+                try await other.ensurePath(live.path)
+            }
+            try await during(pause: 2) { try await producer.put("new") }
+            #expect(try await taking.value == "new")
+        }
+    }
+
     @Test("The claim on an item that another library has taken does not block a new item of the same name")
     func orphanedClaim() async throws {
         try await Live.run { live in

@@ -75,7 +75,8 @@ struct LocalQuorumTests {
         let error = await #expect(throws: ZooKeeperError.self) {
             try await LocalQuorum.start(servers: 2, dataDirectory: directory) { $0.ensemble?.initLimitTicks = 10 }
         }
-        #expect(error?.code == .storageFailure && error?.description.contains("accept-loss '\(directory)/2'") == true)
+        let advice = "accept-loss " + (directory + "/2").shellWord
+        #expect(error?.code == .storageFailure && error?.description.contains(advice) == true)
     }
 
     @Test("A local quorum refuses invalid sizes, unknown server ids and unknown sessions")

@@ -2,6 +2,7 @@ import ConclaveClient
 import ConclaveCommandKit
 import Foundation
 import Synchronization
+import TestFixtures
 import TestLanes
 import Testing
 import ToolFixtures
@@ -96,7 +97,10 @@ struct StartMark: Sendable {
     let path = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
 
     /// What a shell script does to say so.
-    var command: String { ": > '\(path)'; " }
+    var command: String { ": > \(path.shellWord); " }
+
+    /// A command that writes its process id to the file, and then sleeps for longer than a test may take.
+    var sleeper: String { "sh -c 'echo $$ > \"$0\"; exec sleep 600' \(path.shellWord)" }
 
     /// What the command has written; `nil` while the file does not exist.
     private var text: String? { try? String(contentsOfFile: path, encoding: .utf8) }

@@ -61,7 +61,7 @@ struct JobProcessTests {
         let mark = StartMark()
         defer { mark.remove() }
         // The second shell ends when the mark is there.
-        let script = "(while ! test -e '\(mark.path)'; do sleep 0.01; done) & exit 7"
+        let script = "(while ! test -e \(mark.path.shellWord); do sleep 0.01; done) & exit 7"
         let job = try await start(["sh", "-c", script])
         #expect(await job.commandEnding() == .exited(7))
         #expect(!job.isOver && job.programs.count > 0)
@@ -73,7 +73,7 @@ struct JobProcessTests {
     func daemon() async throws {
         let mark = StartMark()
         defer { mark.remove() }
-        let job = try await start(["sh", "-c", "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 600' & exit 0"])
+        let job = try await start(["sh", "-c", "setsid \(mark.sleeper) & exit 0"])
         #expect(await job.ending() == .exited(0))
         // It lives on.
         #expect(Signals.send(.kill, to: try await mark.number()))

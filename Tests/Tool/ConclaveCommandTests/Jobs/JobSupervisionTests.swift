@@ -33,7 +33,7 @@ struct JobSupervisionTests {
             defer { pipe.remove() }
             // Each program of the job holds the pipe open, so that its end comes with the last of them.
             let script =
-                "exec 3>'\(pipe.path)'; trap '' TERM; timeout 600 sleep 600 & (while :; do sleep 600; done) & echo x >&3; wait"
+                "exec 3>\(pipe.path.shellWord); trap '' TERM; timeout 600 sleep 600 & (while :; do sleep 600; done) & echo x >&3; wait"
             let tool = try start(server, ["lock", "/l", "--grace", "100ms", "--", "sh", "-c", script])
             let reader = try await pipe.reader()
             #expect(await reader.next() == "x")
@@ -75,7 +75,7 @@ struct JobSupervisionTests {
             // On a terminal the command is in the tool's group, and its children cannot be found.
             let child = Job.sharesTerminal ? "" : "sleep 600 &"
             let script =
-                "exec 3>'\(pipe.path)'; trap \"\(ended.command)\" TERM; (trap '' TERM; \(child)); echo x >&3; while :; do sleep 0.01; done"
+                "exec 3>\(pipe.path.shellWord); trap \(ended.command.shellWord) TERM; (trap '' TERM; \(child)); echo x >&3; while :; do sleep 0.01; done"
             let tool = try start(server, ["lock", "/l", "--grace", "2s", "--", "sh", "-c", script], by: starter)
             let reader = try await pipe.reader()
             #expect(await reader.next() == "x")
@@ -116,7 +116,8 @@ struct JobSupervisionTests {
         try await withServer { server in
             let pipe = try Fifo()
             defer { pipe.remove() }
-            let script = "exec 3>'\(pipe.path)'; trap '' TERM; timeout 600 sleep 600 & sleep 600 & echo x >&3; wait"
+            let script =
+                "exec 3>\(pipe.path.shellWord); trap '' TERM; timeout 600 sleep 600 & sleep 600 & echo x >&3; wait"
             let tool = try start(server, words + ["--session-timeout", "6s", "--", "sh", "-c", script])
             let giver = work.isEmpty ? nil : try start(server, work)
             let reader = try await pipe.reader()
@@ -150,7 +151,7 @@ struct JobSupervisionTests {
         }
         // Longer than a fifth of the session timeout.
         let ending = delay == "0" ? "" : "sleep 2; \(finished.command)"
-        let script = "trap \"\(ending) exit 0\" TERM; \(started.command) while :; do sleep 0.01; done"
+        let script = "finish() { \(ending) exit 0; }; trap finish TERM; \(started.command) while :; do sleep 0.01; done"
         let options = ["--session-timeout", "6s", "--grace", "1h"] + (delay == "0" ? [] : ["--lock-delay", delay])
         let tool = try start(server, ["lock", "/l"] + options + ["--", "sh", "-c", script])
         try await started.wait()
@@ -168,8 +169,8 @@ struct JobSupervisionTests {
                 finished.remove()
             }
             // The command ends by the signal at once, its child only when the test allows it.
-            let child =
-                "trap 'while ! test -e \"\(finished.path)\"; do sleep 0.01; done; exit' TERM; \(started.command) while :; do sleep 0.01; done"
+            let ending = "while ! test -e \(finished.path.shellWord); do sleep 0.01; done; exit"
+            let child = "trap \(ending.shellWord) TERM; \(started.command) while :; do sleep 0.01; done"
             let tool = try start(
                 server, ["lock", "/l", "--grace", "1h", "--", "sh", "-c", "sh -c \"$0\"; echo no", child])
             try await started.wait()
@@ -210,7 +211,7 @@ struct JobSupervisionTests {
             let finished = StartMark()
             defer { finished.remove() }
             let script =
-                "kill -HUP $$; \(started.command) while ! test -e '\(finished.path)'; do sleep 0.01; done; exit 7"
+                "kill -HUP $$; \(started.command) while ! test -e \(finished.path.shellWord); do sleep 0.01; done; exit 7"
             let tool = try start(
                 server, ["lock", "/l", "--", "sh", "-c", script], by: ["sh", "-c", "trap '' HUP; exec \"$@\"", "sh"])
             try await started.wait()
@@ -230,8 +231,9 @@ struct JobSupervisionTests {
             let log = StartMark()
             defer { log.remove() }
             let script = """
-                for i in 1 2 3; do '\(tool)' lock /l -- sh -c 'echo $0 >> "\(log.path)"; exec sleep 600' $i; done
-                echo finished >> "\(log.path)"
+                log=\(log.path.shellWord)
+                for i in 1 2 3; do \(tool.shellWord) lock /l -- sh -c 'echo $0 >> "$1"; exec sleep 600' $i "$log"; done
+                echo finished >> "$log"
                 """
             let terminal = try TerminalSession(
                 ["bash", "-c", script], environment: ["CONCLAVE_SERVER": server.connectString, "PATH": "/usr/bin:/bin"])
@@ -249,7 +251,7 @@ struct JobSupervisionTests {
         let finished = StartMark()
         defer { finished.remove() }
         // More than a pipe holds, so that the work waits for its reader. Nobody listens on port 1 of loopback.
-        let script = "(seq 100000 && \(finished.command) true) | '\(tool)' progress report -s 127.0.0.1:1 /p a"
+        let script = "(seq 100000 && \(finished.command) true) | \(tool.shellWord) progress report -s 127.0.0.1:1 /p a"
         let shell = try ChildProcess(["sh", "-c", script], ownGroup: true, output: ProductLog.file)
         #expect(await shell.wait() == .exited(code: 3))
         try await finished.wait()
@@ -263,7 +265,7 @@ struct JobSupervisionTests {
             let tool = ToolFixture.executable
             let check = #"test "$(printf %s "$0$V" | od -An -tx1)" = " 63 61 66 e9 ff""#
             let script =
-                "V=$(printf '\\377'); export V; exec '\(tool)' lock /l -- sh -c '\(check)' \"$(printf 'caf\\351')\""
+                "V=$(printf '\\377'); export V; exec \(tool.shellWord) lock /l -- sh -c '\(check)' \"$(printf 'caf\\351')\""
             let shell = try ChildProcess(
                 ["bash", "-c", script], environment: ["CONCLAVE_SERVER": server.connectString], ownGroup: true)
             #expect(await shell.wait() == .exited(code: 0))

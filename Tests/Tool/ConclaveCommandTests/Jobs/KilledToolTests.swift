@@ -19,7 +19,7 @@ struct KilledToolTests {
         init(_ server: ZooKeeperServer, _ words: [String], script: String = "") async throws {
             let mark = StartMark()
             defer { mark.remove() }
-            let job = "\(script) echo $PPID > '\(mark.path)'; exec sleep 600"
+            let job = "\(script) echo $PPID > \(mark.path.shellWord); exec sleep 600"
             tool = try ChildProcess(
                 [ToolFixture.executable] + words + ["--session-timeout", "40s", "--", "sh", "-c", job],
                 environment: ["CONCLAVE_SERVER": server.connectString, "CONCLAVE_HELD": nil], ownGroup: true,
@@ -80,7 +80,7 @@ struct KilledToolTests {
             let (started, asked, finished) = (StartMark(), StartMark(), StartMark())
             defer { for mark in [started, asked, finished] { mark.remove() } }
             let child =
-                "(trap \"\(asked.command)\" TERM; \(started.command) until test -e '\(finished.path)'; do sleep 0.01; done) &"
+                "(trap \(asked.command.shellWord) TERM; \(started.command) until test -e \(finished.path.shellWord); do sleep 0.01; done) &"
             let holder = try await Holder(server, ["lock", "/h", "--grace", "1h"], script: child)
             try await started.wait()
             holder.tool.signal(.kill)
@@ -97,7 +97,7 @@ struct KilledToolTests {
         try await withServer { server in
             let mark = StartMark()
             defer { mark.remove() }
-            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > '\(mark.path)';")
+            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > \(mark.path.shellWord);")
             let command = try await mark.number()
             holder.tool.signal(.stop)
             try await until {
@@ -116,7 +116,7 @@ struct KilledToolTests {
         try await withServer { server in
             let mark = StartMark()
             defer { mark.remove() }
-            let script = "setsid sh -c 'echo $$ > \"\(mark.path)\"; exec sleep 600' &"
+            let script = "setsid \(mark.sleeper) &"
             let holder = try await Holder(server, ["lock", "/h"], script: script)
             let daemon = try await mark.number()
             defer { kill(daemon, SIGKILL) }
@@ -146,8 +146,8 @@ struct KilledToolTests {
             defer { for mark in [workerMark, daemonMark] { mark.remove() } }
             // `timeout` gives the worker a process group of its own.
             let script = """
-                timeout 600 sh -c 'echo $$ > "\(workerMark.path)"; exec sleep 600' &
-                setsid sh -c 'echo $$ > "\(daemonMark.path)"; exec sleep 600' &
+                timeout 600 \(workerMark.sleeper) &
+                setsid \(daemonMark.sleeper) &
                 """
             let holder = try await Holder(server, words, script: script)
             let (worker, daemon) = (try await workerMark.number(), try await daemonMark.number())
@@ -166,7 +166,7 @@ struct KilledToolTests {
         try await withServer { server in
             let mark = StartMark()
             defer { mark.remove() }
-            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > '\(mark.path)';")
+            let holder = try await Holder(server, ["lock", "/h"], script: "echo $$ > \(mark.path.shellWord);")
             let command = try await mark.number()
             holder.tool.signal(.stop)
             kill(holder.guardian, signalToGuard)

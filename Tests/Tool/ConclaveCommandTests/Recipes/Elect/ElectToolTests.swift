@@ -18,7 +18,7 @@ struct ElectToolTests {
                 try await client.delete("/e/\(name)")
             }
             // The job survives both signals, and logs each of its starts.
-            let script = "trap '' HUP TERM; echo started >> '\(log.path)'; exec sleep 600"
+            let script = "trap '' HUP TERM; echo started >> \(log.path.shellWord); exec sleep 600"
             async let running = tool.run("elect", "/e", "--repeat", "--grace", "0", "--", "sh", "-c", script)
             try await log.lines(1)
             tool.interrupts.deliver(1)

@@ -142,7 +142,7 @@ struct LockToolTests {
             started.remove()
             finish.remove()
         }
-        let script = started.command + "while ! test -e '\(finish.path)'; do sleep 0.01; done; exit 7"
+        let script = started.command + "while ! test -e \(finish.path.shellWord); do sleep 0.01; done; exit 7"
         let running = Task { await tool.run("lock", "/l", "--session-timeout", "1h", "--", "sh", "-c", script) }
         try await started.wait()
         await server.stop()

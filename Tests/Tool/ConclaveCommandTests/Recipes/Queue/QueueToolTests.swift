@@ -151,7 +151,7 @@ struct QueueToolTests {
             let folder = try TemporaryDirectory(prefix: "conclave-test")
             defer { folder.remove() }
             let script =
-                "cat > '\(folder.path)'/$CONCLAVE_FENCING_TOKEN; echo ${#CONCLAVE_ITEM} >> '\(folder.path)'/lengths"
+                "cat > \(folder.path.shellWord)/$CONCLAVE_FENCING_TOKEN; echo ${#CONCLAVE_ITEM} >> \(folder.path.shellWord)/lengths"
             let result = await tool.run("queue", "consume", "/q", "--count", "5", "--", "sh", "-c", script)
             #expect(result == .init(status: 0, output: "", errors: ""))
             let lengths = try String(contentsOfFile: folder.path + "/lengths", encoding: .utf8)

@@ -40,7 +40,7 @@ struct RevokeToolTests {
                 #expect(result.errors.contains("\(words[1]) is requested by another client; stopping sh"))
                 let (second, free) = (StartMark(), StartMark())
                 defer { for mark in [second, free] { mark.remove() } }
-                let waiting = second.command + "until test -e '\(free.path)'; do sleep 0.01; done; exit 7"
+                let waiting = second.command + "until test -e \(free.path.shellWord); do sleep 0.01; done; exit 7"
                 let kept = Task { await tool.run(words + ["--", "sh", "-c", waiting]) }
                 try await second.wait()
                 #expect(await other.run("revoke", words[1]).status == 0)

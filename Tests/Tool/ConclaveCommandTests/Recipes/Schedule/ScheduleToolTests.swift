@@ -78,7 +78,7 @@ struct ScheduleToolTests {
             let (began, free) = (StartMark(), StartMark())
             defer { for mark in [began, free] { mark.remove() } }
             let script =
-                "[ ${CONCLAVE_STEP:-commit} = commit ] || exit 0; \(began.command) until [ -e '\(free.path)' ]; do sleep 0.01; done"
+                "[ ${CONCLAVE_STEP:-commit} = commit ] || exit 0; \(began.command) until [ -e \(free.path.shellWord) ]; do sleep 0.01; done"
             let words = isSchedule ? ["schedule", "@every 10ms", "/d"] : ["agree", "participate", "/d", "p"]
             let serving = Task { await host.run(words + ["--drain", "5m", "--", "sh", "-c", script]) }
             if !isSchedule {

@@ -52,7 +52,7 @@ struct ServicesToolTests {
             defer { output.remove() }
             let words = ["services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "4s"]
             let old = try ChildProcess(
-                ["/bin/sh", "-c", "exec \"$@\" > '\(output.path)'", "sh", ToolFixture.executable] + words,
+                ["/bin/sh", "-c", "exec \"$@\" > \(output.path.shellWord)", "sh", ToolFixture.executable] + words,
                 environment: ["CONCLAVE_SERVER": server.connectString], output: ProductLog.file)
             defer { if old.status == nil { old.signal(.kill) } }
             try await output.lines(1)

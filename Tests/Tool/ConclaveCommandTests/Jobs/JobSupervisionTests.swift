@@ -118,7 +118,7 @@ struct JobSupervisionTests {
             defer { pipe.remove() }
             let script =
                 "exec 3>\(pipe.path.shellWord); trap '' TERM; timeout 600 sleep 600 & sleep 600 & echo x >&3; wait"
-            let tool = try start(server, words + ["--session-timeout", "6s", "--", "sh", "-c", script])
+            let tool = try start(server, words + ["--session-timeout", "8s", "--", "sh", "-c", script])
             let giver = work.isEmpty ? nil : try start(server, work)
             let reader = try await pipe.reader()
             #expect(await reader.next() == "x")
@@ -134,7 +134,7 @@ struct JobSupervisionTests {
     @Test("A job runs longer than its session timeout while the server keeps confirming the session")
     func postponed() async throws {
         try await withServer { server in
-            let tool = try start(server, ["lock", "/l", "--session-timeout", "6s", "--", "sleep", "7"])
+            let tool = try start(server, ["lock", "/l", "--session-timeout", "8s", "--", "sleep", "9"])
             #expect(await tool.wait() == .exited(code: 0))
         }
     }
@@ -152,7 +152,7 @@ struct JobSupervisionTests {
         // Longer than a fifth of the session timeout.
         let ending = delay == "0" ? "" : "sleep 2; \(finished.command)"
         let script = "finish() { \(ending) exit 0; }; trap finish TERM; \(started.command) while :; do sleep 0.01; done"
-        let options = ["--session-timeout", "6s", "--grace", "1h"] + (delay == "0" ? [] : ["--lock-delay", delay])
+        let options = ["--session-timeout", "8s", "--grace", "1h"] + (delay == "0" ? [] : ["--lock-delay", delay])
         let tool = try start(server, ["lock", "/l"] + options + ["--", "sh", "-c", script])
         try await started.wait()
         await server.stop()

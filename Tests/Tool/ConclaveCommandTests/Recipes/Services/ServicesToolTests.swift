@@ -50,7 +50,7 @@ struct ServicesToolTests {
         try await withServer { server in
             let (tool, output) = (ToolFixture(server: server.connectString), StartMark())
             defer { output.remove() }
-            let words = ["services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "4s"]
+            let words = ["services", "register", "orders", "old:1", "--id", "7", "--session-timeout", "8s"]
             let old = try ChildProcess(
                 ["/bin/sh", "-c", "exec \"$@\" > \(output.path.shellWord)", "sh", ToolFixture.executable] + words,
                 environment: ["CONCLAVE_SERVER": server.connectString], output: ProductLog.file)

@@ -81,7 +81,10 @@ package enum QueueTool: ToolCommand {
             json,
         ]
             + ConnectionOptions.all,
-        statuses: ConnectionOptions.statuses + [(ExitCode.notAcquired, "timed out waiting for an item or for room")])
+        statuses: ConnectionOptions.statuses + [
+            (ExitCode.notAcquired, "timed out waiting for an item or for room"),
+            (ExitCode.holdLost, "take: the claim on a printed item was lost"),
+        ])
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let action = arguments.action

@@ -14,7 +14,7 @@ struct QueueIncarnation: Sendable {
     private let connection: ConnectionMonitor
 
     /// A request that reads the node's `Stat` and sets a watch on it. The server executes it before every request that
-    /// is sent later, so the incarnation covers all that those requests read.
+    /// is sent later, so the watch fires if the node that those requests have read is deleted.
     struct Request {
         private let connection: ConnectionMonitor
         private let answer: Pending<(stat: Stat?, change: Watch)>

@@ -119,8 +119,8 @@ final class QueueReader: QueuePart {
 
     /// Runs a search, stores its results in the window, and returns whether it found a free item.
     ///
-    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. Its request then precedes all that the
-    ///   search reads, so the search does not use the older `snapshot`.
+    /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. The queue's node must be watched
+    ///   before anything is read, so the search then discards the older `snapshot`.
     private func run(
         _ search: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool, isFirst: Bool
     ) async -> Result<Bool, ZooKeeperError> {

@@ -147,7 +147,7 @@ struct QueueStalenessTests {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
             try await other.ensurePath(live.path)
-            // The first search of a session sends an `exists` request for another purpose.
+            // This call runs the session's `HintDiscovery`, whose `exists` request must not trigger the pause.
             #expect(try await DistributedQueue<String>(client, at: live.path).tryTake() == nil)
             let unreadable = try await other.create(
                 live.path + "/qn-", [], mode: .persistentSequential, acl: [ACL(.write, for: .anyone)])
@@ -160,7 +160,7 @@ struct QueueStalenessTests {
                 }
             }
             try await watches.wait()
-            // A search that did not wait for the watch would need fewer round trips than these.
+            // These round trips let a search finish that has wrongly begun without the watch.
             for _ in 0..<10 { try await client.sync() }
             try await other.transaction([.delete(unreadable.path), .delete(live.path)])
             try await DistributedQueue<String>(other, at: live.path).put("new")

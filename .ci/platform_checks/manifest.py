@@ -7,6 +7,10 @@ from pathlib import Path
 from typing import Any
 
 STRICT = "CONCLAVE_WARNINGS_AS_ERRORS"
+# These flags only choose how the code of a test target is generated, which does not affect a type check.
+CODE_GENERATION = {
+    "-Onone", "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode", "-no-emit-module-separately-wmo",
+}
 
 
 @dataclass(frozen=True)
@@ -37,8 +41,7 @@ def flags(setting: dict[str, Any]) -> list[str]:
     """Refuses a setting that it does not know: a check with other settings than the build's would prove nothing."""
     (kind, arguments), = setting["kind"].items()
     value = arguments.get("_0")
-    if kind == "unsafeFlags" and value[0] in ("-whole-module-optimization", "-Onone"):
-        # These flags only choose how the code of a test target is generated, which does not affect a type check.
+    if kind == "unsafeFlags" and set(value) <= CODE_GENERATION:
         return []
     known = {
         "swiftLanguageMode": ["-swift-version", value],

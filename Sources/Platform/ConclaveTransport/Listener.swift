@@ -53,7 +53,7 @@ package final class Listener {
             watch = try loop.watch(socket.descriptor, for: .readable, handler: self)
         } catch {
             reserve?.close()
-            socket.close()
+            socket.stopListening()
             throw error
         }
     }

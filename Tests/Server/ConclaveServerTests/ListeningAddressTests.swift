@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
+import Foundation
 import TestLanes
 import Testing
 
@@ -51,6 +52,23 @@ struct ListeningAddressTests {
         let used = failure("127.0.0.1", Int(try #require(taken.localAddress).port))
         #expect(used?.isAddressMissing == false && used?.message.contains("is in use") == true)
     }
+
+    #if os(Linux)
+    @Test("A failed start frees its ports, even while a new child process still shares the sockets")
+    func sharedSockets() async throws {
+        let ports = try LocalMember.Ports()
+        let sockets = try ports.listen()
+        let copies = (sockets.clients + sockets.peers.map(\.socket)).map {
+            fcntl($0.descriptor.rawValue, F_DUPFD_CLOEXEC, 0)
+        }
+        defer { for copy in copies { close(copy) } }
+        try #require(!copies.contains(-1))
+        await #expect(throws: ZooKeeperError.self) {
+            try await ZooKeeperServer.start(.temporary(dataDirectory: "/dev/null/data"), .init(sockets: sockets))
+        }
+        #expect(throws: Never.self) { try ports.listen().close() }
+    }
+    #endif
 
     @Test(
         "A member whose host names resolve to the same address listens there only once",

@@ -45,7 +45,7 @@ struct HTTPListeners: Sendable {
     }
 
     func close() {
-        for socket in (admin?.sockets ?? []) + (metrics?.sockets ?? []) { socket.close() }
+        for socket in (admin?.sockets ?? []) + (metrics?.sockets ?? []) { socket.stopListening() }
     }
 
     private static func keys(_ configuration: ServerConfiguration) throws -> TLSSource? {

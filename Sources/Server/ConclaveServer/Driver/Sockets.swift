@@ -73,8 +73,8 @@ struct Sockets: Sendable {
     var peerAddresses: [SocketAddress] { peers.compactMap(\.socket.localAddress) }
 
     func close() {
-        for socket in clients + secureClients { socket.close() }
-        for (_, socket) in peers { socket.close() }
+        for socket in clients + secureClients { socket.stopListening() }
+        for (_, socket) in peers { socket.stopListening() }
         http.close()
     }
 
@@ -110,7 +110,7 @@ struct Sockets: Sendable {
             } catch {
                 missing = error
                 if error.errno.isAddressMissing { continue }
-                for socket in sockets { socket.close() }
+                for socket in sockets { socket.stopListening() }
                 throw failure(error, key, host, port)
             }
         }

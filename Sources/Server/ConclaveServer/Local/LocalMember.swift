@@ -27,11 +27,11 @@ struct LocalMember: Sendable {
                 do throws(SystemError) {
                     return Sockets(clients: opened, peers: [(.quorum, first), (.election, try election.listen())])
                 } catch {
-                    first.close()
+                    first.stopListening()
                     throw error
                 }
             } catch {
-                opened.close()
+                opened.stopListening()
                 throw error
             }
         }

@@ -35,7 +35,7 @@ final class Replicas {
         ports = try (0..<3).map { _ in try Self.consecutivePorts() }
         members = ports.map { "127.0.0.1:\($0[0].number)" }
         // Outside Linux, a reserved port is held by a listening socket, which has to make way for the server.
-        for port in ports.joined() { try port.listen().close() }
+        for port in ports.joined() { port.lend() }
     }
 
     func directory(_ index: Int) -> String { "\(folder.path)/\(index)" }
@@ -44,7 +44,7 @@ final class Replicas {
     func newEntry() throws -> String {
         let reserved = try Self.consecutivePorts()
         ports.append(reserved)
-        for port in reserved { try port.listen().close() }
+        for port in reserved { port.lend() }
         return "127.0.0.1:\(reserved[0].number)"
     }
 

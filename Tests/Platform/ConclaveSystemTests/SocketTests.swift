@@ -131,7 +131,7 @@ func connectedPair() throws -> (client: Socket, server: Socket, listener: Socket
             #expect(listener.localAddress == .loopback(port: port.number))
             let taken = #expect(throws: SystemError.self) { _ = try ReservedPort(port.number) }
             #expect(taken?.errno == .addressInUse)
-            listener.close()
+            listener.stopListening()
         }
     }
 

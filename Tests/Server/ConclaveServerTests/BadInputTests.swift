@@ -165,10 +165,11 @@ import Testing
                 if round % 100 == 0 { #expect(try bystander.data(at: "/bystander") == [7]) }
             }
             var connections = Int.max
-            for _ in 0..<1000 where connections > 2 {
+            try await until {
                 let statistics = try ask("srvr", port: server.port)
                 let line = try #require(statistics.split(separator: "\n").first { $0.hasPrefix("Connections: ") })
                 connections = Int(line.dropFirst("Connections: ".count)) ?? .max
+                return connections <= 2
             }
             #expect(connections == 2)
         }

@@ -42,7 +42,9 @@ import Testing
                 lastZxidSeen: .zero, timeoutMilliseconds: 20_000, session: client.session.session,
                 password: client.session.password, readOnly: false))
         await server.pause()
-        try RawClient(port: server.port).send(writer.bytes)
+        let abandoned = try RawClient(port: server.port)
+        try abandoned.send(writer.bytes)
+        abandoned.finishSending()
         server.resume()
         // Connections are accepted in order: when this one has its answer, the other has been read.
         try RawClient.connected(port: server.port).create("/later")

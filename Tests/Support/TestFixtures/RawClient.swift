@@ -26,6 +26,9 @@ package final class RawClient {
 
     deinit { socket.close() }
 
+    /// Ends the stream at once. Closing alone leaves it open while another test's new child process shares the socket.
+    package func finishSending() { socket.finishSending() }
+
     /// Opens a connection with a new session.
     package static func connected(port: Int, timeout: Int32 = 20_000) throws -> RawClient {
         let client = try RawClient(port: port)
@@ -135,6 +138,7 @@ package final class RawClient {
 /// Sends a four-letter word and returns the answer.
 package func ask(_ word: String, port: Int) throws -> String {
     let client = try RawClient(port: port)
+    defer { client.finishSending() }
     try client.send(Array(word.utf8))
     return try client.text()
 }

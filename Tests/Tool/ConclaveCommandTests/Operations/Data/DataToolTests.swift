@@ -7,6 +7,8 @@ import TestFixtures
 import TestLanes
 import Testing
 
+/// `conclave data` refuses a decision while any process has a log open for writing, and a child that another test starts
+/// can inherit such a descriptor. Tests that record a decision for a stopped server therefore run in their own process.
 @Suite("conclave data", .live)
 final class DataToolTests {
     private let folder: TemporaryDirectory
@@ -58,7 +60,11 @@ final class DataToolTests {
     }
 
     @Test("After `data give-up`, the next start sets the old data aside, and later starts keep the new data")
-    func giveUp() async throws {
+    func giveUp() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkGiveUp() }
+    }
+
+    private func checkGiveUp() async throws {
         try await serve(folder.path) { _ = try await $0.create("/old") }
         #expect(await tool.run("data", "give-up", folder.path).status == 0)
         try await serve(folder.path) { _ = try await $0.create("/new") }
@@ -67,7 +73,11 @@ final class DataToolTests {
     }
 
     @Test("After `data accept-loss`, a standalone server with a corrupt log starts with the writes before the damage")
-    func acceptLoss() async throws {
+    func acceptLoss() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkAcceptLoss() }
+    }
+
+    private func checkAcceptLoss() async throws {
         try await serve(folder.path) { for name in ["/kept", "/spoilt", "/later"] { _ = try await $0.create(name) } }
         let log = try firstLog(in: "/version-2")
         var bytes = try Data(contentsOf: log)
@@ -82,7 +92,11 @@ final class DataToolTests {
     }
 
     @Test("An ensemble member starts as a standalone server only after `data continue-alone`")
-    func continueAlone() async throws {
+    func continueAlone() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkContinueAlone() }
+    }
+
+    private func checkContinueAlone() async throws {
         try await withQuorum(servers: 2, dataDirectory: folder.path) { quorum in
             let client = try await ZooKeeperClient.connect(to: quorum.connectString)
             _ = try await client.create("/shared")
@@ -97,7 +111,11 @@ final class DataToolTests {
     }
 
     @Test("`data recover` asks which counters issue ids, and the next start advances those counters and the epoch")
-    func recover() async throws {
+    func recover() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkRecover() }
+    }
+
+    private func checkRecover() async throws {
         var token = Zxid.zero
         try await serve(folder.path) { client in
             for path in ["/ids", "/stock"] {
@@ -119,7 +137,11 @@ final class DataToolTests {
 
     @Test(
         "Without the directory of the logs, `data show` prints the snapshot's zxid, and `data recover` alone suffices")
-    func lostLogs() async throws {
+    func lostLogs() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkLostLogs() }
+    }
+
+    private func checkLostLogs() async throws {
         let (data, logs) = (folder.path + "/data", folder.path + "/logs")
         try await serve(data, logs: logs) { _ = try await $0.create("/a") }
         // A recovery writes a snapshot.
@@ -134,7 +156,11 @@ final class DataToolTests {
     }
 
     @Test("A backup continues after `data recover` but refuses an emptied server; a pending decision blocks a restore")
-    func backup() async throws {
+    func backup() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkBackup() }
+    }
+
+    private func checkBackup() async throws {
         let (data, backup) = (folder.path + "/data", folder.path + "/backup")
         try await serve(data) { _ = try await $0.create("/a") }
         #expect(await tool.run("backup", data, backup).status == 0)

@@ -4,7 +4,7 @@ import TestLanes
 import Testing
 
 /// Signals belong to a whole process, so each of these tests runs in a process of its own.
-@Suite("Stopping on a signal", .live)
+@Suite("Stopping on a signal", .live, .blocking)
 struct SignalTests {
     private struct CleanupFailure: Error {}
 

@@ -66,7 +66,7 @@ struct WarningLimiterTests {
 }
 
 /// Standard error belongs to a whole process, so each of these tests runs in a process of its own.
-@Suite("Warnings on standard error", .live)
+@Suite("Warnings on standard error", .live, .blocking)
 struct WarningLogTests {
     private static func lines(_ result: ExitTest.Result?) -> [Substring] {
         String(decoding: result?.standardErrorContent ?? [], as: UTF8.self).split(separator: "\n")

@@ -27,7 +27,7 @@ struct ReplicaLifecycleTests {
             let member = try Member(replicas.members[0])
             let port = UInt16(held == .clientPort ? member.port : member.electionPort)
             let socket = try Socket.listen(on: .loopback(port: port))
-            return { socket.close() }
+            return { socket.stopListening() }
         }
     }
 

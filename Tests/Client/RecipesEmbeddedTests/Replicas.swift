@@ -1,5 +1,4 @@
 import ConclaveSystem
-import Synchronization
 import TestLanes
 import Testing
 
@@ -97,16 +96,7 @@ final class Replicas {
 
     func stopAll() async { for index in tasks.keys { await stop(index) } }
 
-    /// Reserves three consecutive ports. They lie below the range from which the system serves other tests, and each
-    /// attempt in this process tries different ones.
-    private static func consecutivePorts(attempts: Int = 100) throws -> [ReservedPort] {
-        let first = UInt16(nextPort.add(3, ordering: .relaxed).oldValue)
-        do {
-            return try (first..<first + 3).map { try ReservedPort($0) }
-        } catch  where attempts > 1 {
-            return try consecutivePorts(attempts: attempts - 1)
-        }
+    private static func consecutivePorts() throws -> [ReservedPort] {
+        try UnsharedPort.take(count: 3) { first in try (first..<first + 3).map { try ReservedPort($0) } }
     }
-
-    private static let nextPort = Atomic(Int.random(in: 10_000..<19_000))
 }

@@ -19,7 +19,7 @@ import TransportFixtures
         recorder: ConnectionRecorder = ConnectionRecorder(onReceive: { $0.send($1) }),
         acceptOne: @escaping @Sendable (Socket) -> Socket.AcceptResult = { $0.accept() }
     ) async throws -> (listener: Confined<Listener>, address: SocketAddress) {
-        let socket = try Socket.listen(on: .loopback(port: 0))
+        let socket = try UnsharedPort.take { try Socket.listen(on: .loopback(port: $0)) }
         let address = try #require(socket.localAddress)
         let listener = try await loop.perform {
             Confined(

@@ -16,7 +16,7 @@ struct TestLanesTests {
         #expect(issues.count == 1 && issues[0].contains("has not ended"))
     }
 
-    @Test("The watchdog exits the process and names the test if a test ignores cancellation", .live)
+    @Test("The watchdog exits the process and names the test if a test ignores cancellation", .live, .blocking)
     func watchdog() async {
         let result = await #expect(processExitsWith: .exitCode(1), observing: [\.standardErrorContent]) {
             await withWatchdog(for: "a stuck test", limit: .milliseconds(1)) { Thread.blockForAMinute() }

@@ -128,12 +128,12 @@ import Testing
         }
     }
 
-    @Test("A client that reads none of its large replies uses bounded memory, and other clients are still served")
+    @Test(
+        "A client that reads none of its large replies uses bounded memory, and other clients are still served",
+        .blocking)
     func neverReads() async {
-        // The memory is measured in a process that runs no other test. Swift Testing blocks a thread until it ends.
-        _ = await withTaskExecutorPreference(OwnThread()) {
-            await #expect(processExitsWith: .success) { try await BadInputTests().serveClientThatNeverReads() }
-        }
+        // The memory is measured in a process that runs no other test.
+        await #expect(processExitsWith: .success) { try await BadInputTests().serveClientThatNeverReads() }
     }
 
     private func serveClientThatNeverReads() async throws {
@@ -180,6 +180,7 @@ import Testing
         let directory = FileManager.default.temporaryDirectory.appending(path: "conclave-\(UUID().uuidString)").path
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
+        configuration.clientPort = try UnsharedPort.unused()
         configuration.maximumConnectionsPerAddress = 2
         let server = try await ZooKeeperServer.start(configuration)
         let first = try RawClient.connected(port: server.port)

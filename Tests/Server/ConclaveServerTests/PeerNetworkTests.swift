@@ -14,7 +14,7 @@ struct PeerNetworkTests {
     @Test("A peer that does not read is disconnected once more than 64 MiB wait for it, and other peers are not")
     func outputLimit() async throws {
         let limit = 64 << 20
-        let port = try ReservedPort()
+        let port = try UnsharedPort.take { try ReservedPort($0) }
         let loop = try EventLoop(name: "peers")
         let heard = LinkEvents()
         let network = try await loop.perform { () throws(SystemError) in

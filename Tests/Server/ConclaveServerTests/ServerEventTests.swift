@@ -50,6 +50,7 @@ struct ServerEventTests {
         var configuration = ServerConfiguration.temporary(dataDirectory: directory)
         configuration.onEvent = { heard.put($0) }
         configuration.snapshotEvery = 10
+        configuration.clientPort = try UnsharedPort.unused()
         configuration.maximumConnectionsPerAddress = 1
         // Every sync takes longer.
         configuration.slowSyncMilliseconds = -1

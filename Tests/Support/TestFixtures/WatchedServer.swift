@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveServer
 import ConclaveSystem
 import Foundation
+import TestLanes
 import Testing
 
 /// A server with an admin port, and helpers that send requests to that port.
@@ -31,7 +32,7 @@ package struct WatchedServer {
         try PrivateFile.write("anna:secret\n", to: folder.path + "/users")
         let text = """
             dataDir=\(folder.path)
-            clientPort=0
+            clientPort=\(try UnsharedPort.unused())
             admin.serverPort=0
             DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=
             \(lines.replacing("USERS", with: folder.path + "/users"))

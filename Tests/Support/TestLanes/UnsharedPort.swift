@@ -1,3 +1,4 @@
+import ConclaveSystem
 import Synchronization
 
 /// Hands out ports for servers that judge or count every connection.
@@ -11,18 +12,29 @@ package enum UnsharedPort {
     private static let next = Mutex(Int.random(in: 0..<range.count))
 
     /// Calls `listen` with one new port after another, until it succeeds. Another program may be using some of them.
-    package static func take<Listener>(_ listen: (UInt16) throws -> Listener) throws -> Listener {
+    ///
+    /// - Parameter count: how many consecutive ports `listen` may use, starting with the one that it is given.
+    package static func take<Listener>(count: Int = 1, _ listen: (UInt16) throws -> Listener) throws -> Listener {
         for _ in 0..<100 {
             // Only the last error is reported.
-            if let listener = try? listen(nextPort()) { return listener }
+            if let listener = try? listen(firstOfNext(count)) { return listener }
         }
-        return try listen(nextPort())
+        return try listen(firstOfNext(count))
     }
 
-    private static func nextPort() -> UInt16 {
-        next.withLock {
-            $0 = ($0 + 1) % range.count
-            return range.lowerBound + UInt16($0)
+    /// Returns a port on which nothing listens, for a server's configuration.
+    package static func unused() throws -> Int {
+        try take { port in
+            try Socket.bound(to: .any(port: port)).close()
+            return Int(port)
+        }
+    }
+
+    private static func firstOfNext(_ count: Int) -> UInt16 {
+        next.withLock { offset in
+            if offset + count > range.count { offset = 0 }
+            defer { offset += count }
+            return range.lowerBound + UInt16(offset)
         }
     }
 }

@@ -39,7 +39,8 @@ package final class ReservedPort: Sendable {
         #endif
     }
 
-    /// Returns a socket that listens on the port. The caller owns it, and must close it before calling this again.
+    /// Returns a socket that listens on the port. The caller owns it, and must call `stopListening()` on it
+    /// before calling this again.
     package func listen(backlog: Int32 = 1024) throws(SystemError) -> Socket {
         #if !os(Linux)
         let held = holder.withLock { holder in

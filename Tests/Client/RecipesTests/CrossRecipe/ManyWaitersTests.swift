@@ -69,49 +69,43 @@ struct ManyWaitersTests {
     }
 
     @Test(
-        "With 1,000 lock waiters, a release wakes one, and memory per waiter does not double as the queue grows", .live)
+        "With 1,000 lock waiters, a release wakes one, and memory per waiter does not double as the queue grows", .live,
+        .blocking)
     func lock() async {
-        _ = await withTaskExecutorPreference(OwnThread()) {
-            await #expect(processExitsWith: .success) {
-                try await Self.judge(perRelease: 0) { client in
-                    let grant = try await DistributedLock(client, at: "/lock").acquire()
-                    return { await grant.release() }
-                }
+        await #expect(processExitsWith: .success) {
+            try await Self.judge(perRelease: 0) { client in
+                let grant = try await DistributedLock(client, at: "/lock").acquire()
+                return { await grant.release() }
             }
         }
     }
 
     @Test(
         "With 1,000 waiting writers, a release wakes one, and memory per waiter does not double as the queue grows",
-        .live)
+        .live, .blocking)
     func writers() async {
-        _ = await withTaskExecutorPreference(OwnThread()) {
-            await #expect(processExitsWith: .success) {
-                try await Self.judge(perRelease: 0) { client in
-                    let grant = try await ReadWriteLock(client, at: "/lock").acquireWrite()
-                    return { await grant.release() }
-                }
+        await #expect(processExitsWith: .success) {
+            try await Self.judge(perRelease: 0) { client in
+                let grant = try await ReadWriteLock(client, at: "/lock").acquireWrite()
+                return { await grant.release() }
             }
         }
     }
 
     @Test(
         "With 1,000 semaphore waiters, a release wakes one, and memory per waiter does not double as the queue grows",
-        .live)
+        .live, .blocking)
     func semaphore() async {
-        _ = await withTaskExecutorPreference(OwnThread()) {
-            await #expect(processExitsWith: .success) {
-                // The next in the queue looks too, to wait for the next lease, by a watch on the leases.
-                try await Self.judge(perRelease: 3) { client in
-                    let grant = try await DistributedSemaphore(client, at: "/semaphore", limit: 1).acquire()
-                    return { await grant.release() }
-                }
+        await #expect(processExitsWith: .success) {
+            // The next in the queue looks too, to wait for the next lease, by a watch on the leases.
+            try await Self.judge(perRelease: 3) { client in
+                let grant = try await DistributedSemaphore(client, at: "/semaphore", limit: 1).acquire()
+                return { await grant.release() }
             }
         }
     }
 
-    /// In a process of its own, in which nothing else uses memory. Swift Testing blocks a thread until that ends, so the tests
-    /// bring their own: two of them would take all of the pool, and other tests' sessions would expire.
+    /// This must run in a process of its own, in which nothing else uses memory.
     ///
     /// - Parameters:
     ///   - perRelease: how many looks a release leads to at most.

@@ -15,10 +15,7 @@ struct OutageToolTests {
     /// Chooses a port that the system does not give to another test while the server is stopped.
     private func configuration(in directory: TemporaryDirectory) throws -> ServerConfiguration {
         var configuration = ServerConfiguration.temporary(dataDirectory: directory.path)
-        configuration.clientPort = try UnsharedPort.take { port in
-            try Socket.bound(to: .loopback(port: port)).close()
-            return Int(port)
-        }
+        configuration.clientPort = try UnsharedPort.unused()
         return configuration
     }
 

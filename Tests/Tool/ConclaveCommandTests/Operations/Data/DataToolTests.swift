@@ -9,7 +9,7 @@ import Testing
 
 /// `conclave data` refuses a decision while any process has a log open for writing, and a child that another test starts
 /// can inherit such a descriptor. Tests that record a decision for a stopped server therefore run in their own process.
-@Suite("conclave data", .live)
+@Suite("conclave data", .live, .blocking)
 final class DataToolTests {
     private let folder: TemporaryDirectory
     private let tool = ToolFixture()

@@ -132,14 +132,13 @@ struct QuorumToolTests {
         #expect(await tool.run("quorum", "--servers", "0").status == 2)
         #expect(await tool.run("quorum", "--servers", "90", "--observers", "10").status == 2)
         #expect(await tool.run("quorum", "--base-port", "65000").status == 2)
-        // The third server's client port is taken, by a port that is free with its two predecessors.
-        let taken = try ReservedPort()
+        let taken = try UnsharedPort.take { try ReservedPort($0) }
         let listener = try taken.listen()
         defer { listener.close() }
-        let base = min(Int(taken.number), QuorumPlan.maximumBasePort)
+        let base = taken.number
         let used = await tool.run("quorum", "--base-port", "\(base)", "--servers", "1")
         #expect(used.status == 1 && used.output.isEmpty)
-        #expect(base != taken.number || used.errors.contains("port \(base), for clients of server 1, is in use"))
+        #expect(used.errors.contains("port \(base), for clients of server 1, is in use"))
     }
 
     @Test("`quorum` refuses a data folder whose myid file belongs to another server")

@@ -172,6 +172,11 @@ package final class EventLoop: Sendable {
 
     func giveSpareBuffer(_ buffer: consuming [UInt8]) { onLoop.spareBuffers.give(buffer) }
 
+    /// Whether a handler watches the descriptor, and will therefore close it. This searches all watches.
+    package func isWatching(_ descriptor: FileDescriptor) -> Bool {
+        onLoop.watches.tokens.contains { onLoop.watches[$0]?.descriptor == descriptor }
+    }
+
     /// How many descriptors are watched and how many timers wait; for tests and statistics.
     package var load: (watches: Int, timers: Int) { (onLoop.watches.count, onLoop.timers.count) }
 

@@ -30,8 +30,7 @@ package final class Listener {
     private var reserve: FileDescriptor?
     private var pause: TimerToken?
 
-    /// Takes ownership of a listening socket, and closes it if this throws. Call this on the loop, where the callbacks
-    /// also run.
+    /// Takes ownership of a listening socket, unless this throws. Call this on the loop, where the callbacks also run.
     ///
     /// - Parameters:
     ///   - reservedCount: how many of the process's descriptors connections must leave free.
@@ -53,7 +52,6 @@ package final class Listener {
             watch = try loop.watch(socket.descriptor, for: .readable, handler: self)
         } catch {
             reserve?.close()
-            socket.stopListening()
             throw error
         }
     }

@@ -68,6 +68,24 @@ struct ListeningAddressTests {
         }
         #expect(throws: Never.self) { try ports.listen().close() }
     }
+
+    @Test("A start that fails after some listeners are running frees all its ports and its data directory")
+    func lateFailure() async throws {
+        let (ports, directory) = (try LocalMember.Ports(), try TemporaryDirectory(prefix: "conclave-address"))
+        defer { directory.remove() }
+        let me = EnsembleMember(id: 1, addresses: [.init(host: "127.0.0.1", quorumPort: 2888, electionPort: 3888)])
+        var configuration = ServerConfiguration.temporary(dataDirectory: directory.path)
+        configuration.ensemble = EnsembleSettings(configuration: try .init(members: [me]), myID: me.id)
+        // The event loop cannot watch this file, because epoll(7) refuses it.
+        let unusable = Socket(FileDescriptor(rawValue: open("/dev/null", O_RDONLY | O_CLOEXEC)))
+        let sockets = Sockets(
+            clients: try ports.clients.listen(), peers: [(.quorum, try ports.quorum.listen()), (.election, unusable)])
+        let error = await #expect(throws: ZooKeeperError.self) {
+            try await ZooKeeperServer.start(configuration, .init(sockets: sockets))
+        }
+        #expect((error?.underlying as? SystemError)?.errno.rawValue == EPERM)
+        try await ZooKeeperServer.start(configuration, .init(sockets: ports.listen())).stop()
+    }
     #endif
 
     @Test(

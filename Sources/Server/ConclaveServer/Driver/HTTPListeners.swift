@@ -44,9 +44,7 @@ struct HTTPListeners: Sendable {
         return warnings
     }
 
-    func close() {
-        for socket in (admin?.sockets ?? []) + (metrics?.sockets ?? []) { socket.stopListening() }
-    }
+    var sockets: [Socket] { (admin?.sockets ?? []) + (metrics?.sockets ?? []) }
 
     private static func keys(_ configuration: ServerConfiguration) throws -> TLSSource? {
         guard configuration.http.demandsTLS || configuration.http.unifiesPort else { return nil }

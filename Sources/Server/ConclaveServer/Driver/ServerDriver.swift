@@ -78,8 +78,21 @@ final class ServerDriver {
     // MARK: Lifecycle
 
     /// Starts the listeners and the state machine. Must be called on the event loop.
+    ///
+    /// Takes ownership of the worker and the sockets, even if this throws. The caller must then shut the loop down,
+    /// which closes the sockets that already have a listener.
     func start(worker: StorageWorker, sockets: Sockets, severed: Set<UInt16>) throws(SystemError) {
         self.worker = worker
+        do throws(SystemError) {
+            try serve(on: sockets, severed: severed)
+        } catch {
+            for socket in sockets.all where !loop.isWatching(socket.descriptor) { socket.stopListening() }
+            kill()
+            throw error
+        }
+    }
+
+    private func serve(on sockets: Sockets, severed: Set<UInt16>) throws(SystemError) {
         loop.enableSpinWait()
         loop.beforeWaiting { [weak self] in self?.endTurn() }
         if let ensemble = configuration.ensemble {

@@ -72,10 +72,10 @@ struct Sockets: Sendable {
     /// The addresses on which this server listens for other servers.
     var peerAddresses: [SocketAddress] { peers.compactMap(\.socket.localAddress) }
 
+    var all: [Socket] { clients + secureClients + peers.map(\.socket) + http.sockets }
+
     func close() {
-        for socket in clients + secureClients { socket.stopListening() }
-        for (_, socket) in peers { socket.stopListening() }
-        http.close()
+        for socket in all { socket.stopListening() }
     }
 
     /// Listens on every address that `host` resolves to, skipping addresses that do not belong to this machine.

@@ -63,6 +63,7 @@ enum Starter {
             warnings += security.exposure(
                 plain: sockets.clients.compactMap(\.localAddress),
                 secure: sockets.secureClients.compactMap(\.localAddress), peers: sockets.peerAddresses)
+            opened = nil
             return .success(try start(configuration, security, on: sockets, warnings, hooks))
         } catch {
             opened?.close()
@@ -70,10 +71,14 @@ enum Starter {
         }
     }
 
+    /// Takes ownership of the sockets, even if this throws.
     private static func start(
         _ configuration: ServerConfiguration, _ security: ServerSecurity, on sockets: Sockets, _ warnings: [String],
         _ hooks: Hooks
     ) throws(ZooKeeperError) -> Started {
+        // Once there is a worker, the driver gets both it and the sockets.
+        var startedWorker: StorageWorker?
+        defer { if startedWorker == nil { sockets.close() } }
         var log = hooks.log
         log.server = configuration.ensemble?.myID
         var random = SystemRandom()
@@ -138,6 +143,7 @@ enum Starter {
             ) { report in
                 loop.submit { confined.withValue { $0.report(report) } }
             }
+            startedWorker = worker
             let (port, securePort) = try onLoop(loop) { () throws(SystemError) -> (Int, Int?) in
                 try confined.withValue { driver throws(SystemError) -> (Int, Int?) in
                     try driver.start(worker: worker, sockets: sockets, severed: hooks.severed)
@@ -150,8 +156,10 @@ enum Starter {
                 configuration: configuration,
                 warnings: allWarnings, roles: roles, gate: gate)
         } catch {
+            startedWorker?.join()
             loop.shutdown()
             loop.join()
+            locks.release()
             throw ZooKeeperError(.systemError, message: "cannot start the server", underlying: error)
         }
     }

@@ -162,6 +162,8 @@ struct Participation: Sendable {
                 try await role.perform(step, ProposedChange(id: id, value: entry.bytes, token: hold.token))
             }
         }
+        // A cancelled step may have left out a part of its work.
+        try Task.checkCancellation()
     }
 
     private func tell(_ problem: String) {

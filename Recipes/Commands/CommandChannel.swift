@@ -43,6 +43,9 @@ public struct CommandChannel: Sendable {
     let path: String
     let acl: [ACL]
     private let limit: Int
+    /// Whether a handler that returns has carried out its command even if it was cancelled. The tool's handler has,
+    /// because it never suspends before it has printed the command.
+    package var trustsCancelledHandler = false
 
     var client: ZooKeeperClient { sessions.session }
     var commandsPath: String { path + CommandChannelChild.commands.suffix }
@@ -150,7 +153,8 @@ public struct CommandChannel: Sendable {
     /// Carries out the commands one by one until the task is cancelled.
     ///
     /// An error that the handler throws is acknowledged as a failure with the error's description, and the next command
-    /// follows.
+    /// follows. If the handler is cancelled, its command stays unacknowledged even if the handler returns, and is
+    /// delivered again with ``Command/isRepeated``.
     ///
     /// - Parameters:
     ///   - name: the client's name, which must be a valid node name.
@@ -216,9 +220,11 @@ public struct CommandChannel: Sendable {
             while true {
                 let (command, node) = try await follower.next()
                 try await grace.during(on: client) {
-                    let outcome: CommandOutcome
+                    var outcome: CommandOutcome
                     do {
                         outcome = try await handler(command)
+                        // A cancelled handler may have left out a part of its work.
+                        if !trustsCancelledHandler { try Task.checkCancellation() }
                     } catch {
                         if await grace.isStop(error, on: client) { throw CancellationError() }
                         client.report(

@@ -99,6 +99,8 @@ extension SharedConfiguration {
         var refusal: String?
         do {
             try await apply(revision)
+            // A cancelled closure may have applied only a part of the revision.
+            try Task.checkCancellation()
         } catch {
             if await grace.isStop(error, on: client) { throw CancellationError() }
             refusal = String(describing: error)

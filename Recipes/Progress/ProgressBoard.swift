@@ -21,7 +21,8 @@ public import ConclaveCore
 ///   `{"done":5,"state":"running","text":"","total":9}`. A worker that finishes or fails atomically replaces it with a
 ///   persistent node of the same name. `path/.removed-workers` holds the totals of the workers whose nodes have been
 ///   pruned.
-/// - **Cancellation**: a cancelled worker is shown as failed.
+/// - **Cancellation**: a cancelled worker is shown as failed even if its body returns, unless the body has called
+///   ``ProgressWorker/end(_:text:)`` itself.
 /// - **Session loss**: a worker keeps running but cannot report, and is shown as lost. A dashboard throws. With an
 ///   `EnsembleClient`, dashboards and reports, including the final report, continue on the next session.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
@@ -70,7 +71,8 @@ public struct ProgressBoard: Sendable {
         defer { scope.leave() }
         do {
             let result = try await scope.run { try await body(worker) }
-            await worker.end()
+            // A cancelled body may have left out a part of its work.
+            if Task.isCancelled { await worker.end(.failed, text: "cancelled") } else { await worker.end() }
             return result
         } catch {
             await worker.end(.failed, text: error is CancellationError ? "cancelled" : nil)

@@ -105,8 +105,11 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// body returns, its item leaves the queue. When it throws, the item is handed out again after a while.
     ///
     /// The body keeps the caller's isolation, and runs in a child task that is cancelled when the claim is lost. Items
-    /// that were handed out too often go to the ``deadLetters``. A delivery does not count towards the delivery limit
-    /// if its body throws after the task was cancelled or the client closed.
+    /// that were handed out too often go to the ``deadLetters``.
+    ///
+    /// If the task is cancelled or the client is closed while the body runs, the item is given back even if the body
+    /// returns, and that delivery does not count towards the delivery limit. A body that has completed its work can say
+    /// so with ``QueueDelivery/finish()``.
     ///
     /// - Parameters:
     ///   - pauses: the backoff before a failed item is delivered again. This client keeps its claim meanwhile. If its

@@ -49,6 +49,8 @@ public struct Schedule: Sendable {
     /// Called with the status when this process begins to wait, as the active scheduler or as a standby. The status
     /// does not reliably list the schedulers.
     package var observer: (@Sendable (Status) -> Void)?
+    /// Whether a job that returns has succeeded even if it was cancelled. The tool knows that from an exit status.
+    package var trustsCancelledJob = false
 
     /// Creates a handle for the schedule at a path. No time is due before the first scheduler has started at that path.
     ///
@@ -92,7 +94,7 @@ public struct Schedule: Sendable {
     }
 
     /// Acts as a scheduler until the task is cancelled. It then cancels a running job, waits for that job, hands over
-    /// to a standby and returns.
+    /// to a standby and returns. The run of a cancelled job counts as interrupted, even if the job returns.
     ///
     /// - Parameter job: the work of one run. Its errors are recorded and reported to the client's instruments, and do
     ///   not stop the schedule.

@@ -152,6 +152,8 @@ struct Scheduler: Sendable {
                     try await job(run)
                 }
             }
+            // A cancelled job may have left out a part of its work.
+            if !schedule.trustsCancelledJob { try Task.checkCancellation() }
         } catch {
             let isInterrupted = await shutdown.isStop(error, on: client)
             (outcome, failure) = isInterrupted ? (.interrupted, nil) : (.failed, error)

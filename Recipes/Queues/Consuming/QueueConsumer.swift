@@ -62,6 +62,8 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             try await delivery.hold.scope {
                 do {
                     try await body(delivery)
+                    // A cancelled body may have left out a part of its work, unless it has ended the delivery itself.
+                    if delivery.hold.isLive { try Task.checkCancellation() }
                 } catch {
                     let isStop = await shutdown.isStop(error, on: core.client)
                     if !isStop { failure = error }
@@ -75,7 +77,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                     throw error
                 }
                 guard delivery.hold.isLive else { return }
-                // Finish the item even if the task is cancelled, because the client may be closed next.
+                // Finish the item even if the task is cancelled from now on, because the client may be closed next.
                 try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.finish() }
             }
             return true

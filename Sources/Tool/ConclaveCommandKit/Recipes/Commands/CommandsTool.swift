@@ -62,7 +62,8 @@ package enum CommandsTool: ToolCommand {
         if action == "follow" {
             let counter = Counter()
             return try await ConnectionOptions.withSessions(arguments, context) { client in
-                let channel = CommandChannel(client, at: path)
+                var channel = CommandChannel(client, at: path)
+                channel.trustsCancelledHandler = true
                 try await follow(channel, as: value, counter, limit, arguments, context)
                 return ExitCode.success
             }

@@ -96,6 +96,7 @@ package enum ScheduleTool: ToolCommand {
             var schedule = Schedule(
                 client, at: path, timetable, missed: missed, overrun: overrun, attempts: attempts, timeLimit: limit,
                 handOverAfter: failures == 0 ? nil : failures, identity: LockTool.identity(arguments))
+            schedule.trustsCancelledJob = true
             schedule.observer = { service.say("\(path) \(ScheduleText.outlook($0))") }
             try await schedule.run(closing: closing) {
                 try await command.perform($0, on: client.session, closing: closing)

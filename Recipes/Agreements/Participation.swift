@@ -157,8 +157,9 @@ struct Participation: Sendable {
     private func perform(_ step: ParticipantRole.Step) async throws {
         try Task.checkCancellation()
         try hold.confirm()
+        let warning = OverrunWarning(recipe: AgreementNodes.recipe, path: nodes.path)
         try await client.within(RecipeStep(.init(rawValue: step.rawValue), of: AgreementNodes.recipe, at: nodes.path)) {
-            try await TimeLimit.run(role.timeLimit, on: client.runtime) {
+            try await TimeLimit.run(role.timeLimit, on: client, warning: warning) {
                 try await role.perform(step, ProposedChange(id: id, value: entry.bytes, token: hold.token))
             }
         }

@@ -71,7 +71,9 @@ public struct DoubleBarrier: Sendable {
         do {
             let scope = SessionScope(of: member.client, at: path)
             defer { scope.leave() }
-            result = try await scope.run(body)
+            result = try await scope.run {
+                try await OverrunWarning(recipe: "barrier", path: path).watch(on: member.client, body)
+            }
         } catch {
             // Wait until the node is removed, or the next member to arrive could see it and assume that this round is
             // still running.

@@ -213,6 +213,8 @@ public struct CommandChannel: Sendable {
         _ grace: GracefulShutdown,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
+        var online = online
+        online.overrunWarning = OverrunWarning(recipe: Self.recipe, path: path)
         try await online.withMembership(as: name, timeout: timeout) { _ in
             joined.fire(())
             let follower = CommandFollower(name, on: self)

@@ -98,7 +98,9 @@ extension SharedConfiguration {
     ) async throws(CancellationError) -> ConfigurationAcknowledgement {
         var refusal: String?
         do {
-            try await apply(revision)
+            try await OverrunWarning(recipe: "configuration", path: path).watch(on: client) {
+                try await apply(revision)
+            }
             // A cancelled closure may have applied only a part of the revision.
             try Task.checkCancellation()
         } catch {

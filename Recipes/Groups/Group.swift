@@ -37,6 +37,8 @@ public struct Group: Sendable {
     let path: String
     let naming: Naming
     let acl: [ACL]
+    /// Reports a member's body that outlasts its cancellation. A recipe that is built on a group replaces it.
+    var overrunWarning: OverrunWarning?
 
     /// The suffix by which kazoo's `Party` recognises the nodes of its members.
     static let partyMark = RecipeMarks.party
@@ -53,6 +55,7 @@ public struct Group: Sendable {
         self.path = path
         self.naming = naming
         self.acl = acl
+        overrunWarning = OverrunWarning(recipe: "group", path: path)
     }
 
     // MARK: - Joining
@@ -81,7 +84,14 @@ public struct Group: Sendable {
         let scope = membership.keeper.openScope()
         defer { scope.leave() }
         let result = await Scope.run {
-            try await scope.run { try await body(membership) }
+            try await scope.run {
+                guard let overrunWarning else { return try await body(membership) }
+                return try await overrunWarning.watch(on: membership.keeper.client) {
+                    try await body(membership)
+                } cause: {
+                    membership.loss == nil ? .caller : .loss
+                }
+            }
         } until: { () async throws(CancellationError) in
             try await membership.lost() != nil
         } beside: {

@@ -83,7 +83,9 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     ) async throws -> R {
         let registration = try await register(instance, timeout: timeout)
         do {
-            let result = try await body(registration)
+            let result = try await OverrunWarning(recipe: "service", path: path).watch(on: sessions.session) {
+                try await body(registration)
+            }
             await registration.release()
             return result
         } catch {

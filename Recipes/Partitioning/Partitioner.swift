@@ -128,7 +128,9 @@ public struct Partitioner: Sendable {
     }
 
     private func takePart(_ body: @escaping @Sendable (Share) async throws -> Void) async throws {
-        let group = Group(sessions, at: membersPath, acl: acl)
+        var group = Group(sessions, at: membersPath, acl: acl)
+        // The lock of each share reports the user's body.
+        group.overrunWarning = nil
         try await group.withMembership(as: member) { _ in
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 tasks.addTask { try await assign() }

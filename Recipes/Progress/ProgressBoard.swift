@@ -70,7 +70,10 @@ public struct ProgressBoard: Sendable {
         let scope = worker.membership.keeper.openScope()
         defer { scope.leave() }
         do {
-            let result = try await scope.run { try await body(worker) }
+            let warning = OverrunWarning(recipe: "progress board", path: group.path)
+            let result = try await scope.run {
+                try await warning.watch(on: worker.membership.keeper.client) { try await body(worker) }
+            }
             // A cancelled body may have left out a part of its work.
             if Task.isCancelled { await worker.end(.failed, text: "cancelled") } else { await worker.end() }
             return result

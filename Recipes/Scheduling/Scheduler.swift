@@ -146,9 +146,10 @@ struct Scheduler: Sendable {
             check: .check(path, version: claim.stat.version))
         state.began(at: claim.stat.mtime, run.token)
         var (outcome, failure): (Schedule.Outcome, (any Error)?) = (.succeeded, nil)
+        let warning = OverrunWarning(recipe: Self.recipe, path: schedule.path)
         do {
             try await client.within(RecipeStep(.run, of: Self.recipe, at: schedule.path)) {
-                try await TimeLimit.run(schedule.timeLimit, on: client.runtime, expiry: run.expiry) {
+                try await TimeLimit.run(schedule.timeLimit, on: client, warning: warning, expiry: run.expiry) {
                     try await job(run)
                 }
             }

@@ -17,14 +17,19 @@ package struct TimeLimit: Error, CustomStringConvertible {
     ///
     /// - Parameters:
     ///   - limit: the allowed time, or `nil` for no limit.
+    ///   - warning: reports a body that ignores the limit.
     ///   - expiry: fires just before the body is cancelled.
     package static func run(
-        _ limit: Duration?, on runtime: any ClientRuntime, expiry: OneShot<Void> = OneShot(),
-        _ body: () async throws -> Void
+        _ limit: Duration?, on client: ZooKeeperClient, warning: OverrunWarning? = nil,
+        expiry: OneShot<Void> = OneShot(), _ body: () async throws -> Void
     ) async throws {
         guard let limit else { return try await body() }
-        let result = await Scope.run(body) { () async throws(CancellationError) in
-            try await runtime.sleep(for: limit)
+        let result = await Scope.run {
+            guard let warning else { return try await body() }
+            // The enclosing scope reports a body that was cancelled for another reason.
+            try await warning.watch(on: client, body) { expiry.value == nil ? nil : .timeLimit }
+        } until: { () async throws(CancellationError) in
+            try await client.runtime.sleep(for: limit)
             expiry.fire(())
             return true
         }

@@ -14,6 +14,13 @@ extension Hold {
         client.report(error, of: recipeTrace?.recipe ?? "lock", at: recipeTrace?.path ?? parent, consequence)
     }
 
+    /// Runs a body of this hold, and reports it if it outlasts its cancellation.
+    func reportingOverrun<R>(_ body: () async throws -> R) async throws -> R {
+        guard let recipeTrace else { return try await body() }
+        return try await OverrunWarning(recipe: recipeTrace.recipe, path: recipeTrace.path)
+            .watch(on: client, body) { latest.loss == nil ? .caller : .loss }
+    }
+
     /// Runs the body like ``scope(isNested:_:)``, for a recipe that competes again after a loss.
     ///
     /// An error of the body during a loss counts as a consequence of that loss. It is reported instead of thrown.

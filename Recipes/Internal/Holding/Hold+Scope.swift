@@ -71,8 +71,10 @@ extension Hold {
             return .failure(CancellationError())
         }
         let result = await Scope.run {
-            guard let ticket else { return try await body() }
-            return try await ticket.run(body)
+            try await reportingOverrun {
+                guard let ticket else { return try await body() }
+                return try await ticket.run(body)
+            }
         } until: { () async throws(CancellationError) in
             try await scopes.interruption.wait()
             return true

@@ -30,6 +30,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let skipped = Self(rawValue: "skipped")
         /// A scheduler was configured with a timetable that differs from the schedule's stored timetable.
         public static let differs = Self(rawValue: "differs")
+        /// A user's closure still runs one session timeout after it was cancelled.
+        package static let overran = Self(rawValue: "overran")
     }
 
     /// The kind of event.
@@ -62,7 +64,7 @@ public struct RecipeEvent: Hashable, Sendable {
     /// The suggested log level for the event.
     public var level: EventLevel {
         switch kind {
-        case .lost, .failed, .differs: .warning
+        case .lost, .failed, .differs, .overran: .warning
         case .gaveUp, .skipped: .info
         default: .debug
         }
@@ -85,6 +87,7 @@ extension RecipeEvent: CustomStringConvertible {
             case .failed: "\(subject) met an error\(after)"
             case .skipped: "\(subject) skipped due times"
             case .differs: "\(subject) has a different timetable"
+            case .overran: "the closure of \(subject) is still running"
             default: "\(subject) reports \(kind)"
             }
         let token = token.map { ", token \($0)" } ?? ""

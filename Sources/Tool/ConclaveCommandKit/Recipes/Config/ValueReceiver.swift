@@ -45,7 +45,7 @@ struct ValueReceiver: Sendable {
         ItemVariables.set("CONCLAVE_VALUE", to: revision.value, in: &environment)
         let step = "applying version \(revision.version)"
         do {
-            try await TimeLimit.run(timeLimit, on: client.runtime) {
+            try await TimeLimit.run(timeLimit, on: client) {
                 try await command.run(step, environment: environment, input: revision.value)
             }
             return true

@@ -168,23 +168,31 @@ public struct Agreement<Change: QueueItem>: Sendable {
         timeLimit: Duration? = nil, concurrency: Int = 64,
         retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
     ) async throws {
-        let role = ParticipantRole(
-            name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
-        ) { step, raw in
-            let value: Change
-            do { value = try Change(queueBytes: raw.value) } catch { throw ParticipantRole.Unreadable(cause: error) }
-            let change = ProposedChange(id: raw.id, value: value, token: raw.token)
-            switch step {
-            case .canCommit: try await participant.canCommit(change)
-            case .prepare: try await participant.prepare(change)
-            case .commit: try await participant.commit(change)
-            case .abort: try await participant.abort(change)
+        try await RepeatedBody.track { runs in
+            let role = ParticipantRole(
+                name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
+            ) { step, raw in
+                let value: Change
+                do { value = try Change(queueBytes: raw.value) } catch {
+                    throw ParticipantRole.Unreadable(cause: error)
+                }
+                let change = ProposedChange(id: raw.id, value: value, token: raw.token)
+                try await runs.run {
+                    switch step {
+                    case .canCommit: try await participant.canCommit(change)
+                    case .prepare: try await participant.prepare(change)
+                    case .commit: try await participant.commit(change)
+                    case .abort: try await participant.abort(change)
+                    }
+                }
+            }
+            guard let end else {
+                return try await role.serve(nodes, sessions, until: GracefulShutdown(requestedBy: OneShot()))
+            }
+            try await GracefulShutdown.runWithoutCancelling(at: end) {
+                try await role.serve(nodes, sessions, until: $0)
             }
         }
-        guard let end else {
-            return try await role.serve(nodes, sessions, until: GracefulShutdown(requestedBy: OneShot()))
-        }
-        try await GracefulShutdown.runWithoutCancelling(at: end) { try await role.serve(nodes, sessions, until: $0) }
     }
 
     /// Takes part in every change proposed to this name, with an empty identity and no time limit for steps.

@@ -80,7 +80,12 @@ public struct DoubleBarrier: Sendable {
             await member.withdrawAndWait()
             throw error
         }
-        try await member.leave(timeout: timeout)
+        do throws(ZooKeeperError) {
+            try await member.leave(timeout: timeout)
+        } catch {
+            // The body has run, so the call has had an effect.
+            throw error.afterWrite()
+        }
         return result
     }
 

@@ -187,6 +187,17 @@ public struct CommandChannel: Sendable {
         as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulShutdown,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
+        try await RepeatedBody.track { runs in
+            try await followInEachSession(as: name, startingAt: start, timeout: timeout, grace) { command in
+                try await runs.run { try await handler(command) }
+            }
+        }
+    }
+
+    private func followInEachSession(
+        as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulShutdown,
+        _ handler: (Command) async throws -> CommandOutcome
+    ) async throws {
         let (runtime, joined) = (sessions.runtime, OneShot<Void>())
         let end = timeout.map { runtime.now.advanced(by: $0) }
         var timeout = timeout

@@ -66,6 +66,16 @@ extension SharedConfiguration {
         as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
         try check(subscriber)
+        try await RepeatedBody.track { runs throws(ZooKeeperError) in
+            try await answerUpdates(as: subscriber, grace) { revision in
+                try await runs.run { try await apply(revision) }
+            }
+        }
+    }
+
+    private func answerUpdates(
+        as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
+    ) async throws(ZooKeeperError) {
         var steps = updates.makeAsyncIterator()
         var answer: ConfigurationAcknowledgement?
         while let step = try await steps.step() {

@@ -82,10 +82,15 @@ public struct MasterElection: Sendable {
     /// cancelled, or when the session is over and no new session follows. However, if the term has been lost, the
     /// body's error is treated as a result of that loss, and is only reported to the client's instruments.
     public func run(_ body: (LeadershipTerm) async throws -> NextStep) async throws {
-        while true {
-            let term = try await campaign()
-            // After a loss, the next campaign waits for a connection, or throws if the session is over.
-            if try await term.hold.scopeUnlessLost({ try await body(term) }) == .stop { return }
+        var term = try await campaign()
+        while try await term.hold.scopeUnlessLost({ try await body(term) }) != .stop {
+            do throws(ZooKeeperError) {
+                // After a loss, the next campaign waits for a connection, or throws if the session is over.
+                term = try await campaign()
+            } catch {
+                // The body has run, so the call has had an effect.
+                throw error.afterWrite()
+            }
         }
     }
 

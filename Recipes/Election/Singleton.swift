@@ -95,6 +95,12 @@ public struct Singleton: Sendable {
     ///   ``RestartPolicy/attempts``; `CancellationError` when the task was cancelled. `badArguments` and `invalidACL`
     ///   are thrown at once if they concern the singleton's own arguments, because no retry can cure them.
     public func run(_ service: (LeadershipTerm) async throws -> Void) async throws {
+        try await RepeatedBody.track { runs in
+            try await compete { term in try await runs.run { try await service(term) } }
+        }
+    }
+
+    private func compete(_ service: (LeadershipTerm) async throws -> Void) async throws {
         if let violation = NodePath(path).violation {
             throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
         }

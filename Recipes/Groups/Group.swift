@@ -108,7 +108,7 @@ public struct Group: Sendable {
         }
         membership.confirm()
         await membership.leave()
-        guard membership.loss == nil else { throw membership.lostError(underlying: result.cause) }
+        guard membership.loss == nil else { throw membership.lostError(underlying: result.cause).afterWrite() }
         return try result.get()
     }
 

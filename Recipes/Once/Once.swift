@@ -60,7 +60,12 @@ public struct Once: Sendable {
                 try await body(grant)
                 // A body that was cancelled may have left out a part of the work.
                 if Task.isCancelled { throw ZooKeeperError(.cancelled, path: path) }
-                try await record(under: grant)
+                do throws(ZooKeeperError) {
+                    try await record(under: grant)
+                } catch {
+                    // The body has run, so the call has had an effect.
+                    throw error.afterWrite()
+                }
                 isRecorded = true
             }
         } catch {

@@ -97,6 +97,12 @@ public struct Partitioner: Sendable {
                 .badArguments, path: path, message: "the names of two shares differ only in their Unicode normalisation"
             )
         }
+        try await RepeatedBody.track { runs in
+            try await takePartInEachSession { share in try await runs.run { try await body(share) } }
+        }
+    }
+
+    private func takePartInEachSession(_ body: @escaping @Sendable (Share) async throws -> Void) async throws {
         while true {
             // Bind a copy to one session, so that the membership, the election and the shares are all lost together.
             var part = self

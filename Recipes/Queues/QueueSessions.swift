@@ -86,8 +86,11 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         pauses: RetryPauses, onFailure: QueueConsumer<Item>.Listener?, until end: (@Sendable () async throws -> Void)?,
         _ body: QueueConsumer<Item>.Body
     ) async throws(ZooKeeperError) {
-        try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
-            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown).run(body)
+        try await RepeatedBody.track { runs throws(ZooKeeperError) in
+            try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
+                try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown)
+                    .run { delivery in try await runs.run { try await body(delivery) } }
+            }
         }
     }
 
@@ -97,9 +100,11 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         until end: (@Sendable () async throws -> Void)?,
         _ body: @escaping @Sendable (QueueDelivery<Item>) async throws -> Void
     ) async throws(ZooKeeperError) {
-        try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
-            try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown)
-                .run(concurrency: concurrency, body)
+        try await RepeatedBody.track { runs throws(ZooKeeperError) in
+            try await serve(until: end) { core, shutdown throws(ZooKeeperError) in
+                try await QueueConsumer(core: core, pauses: pauses, onFailure: onFailure, shutdown: shutdown)
+                    .run(concurrency: concurrency) { delivery in try await runs.run { try await body(delivery) } }
+            }
         }
     }
 

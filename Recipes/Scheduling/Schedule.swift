@@ -122,8 +122,11 @@ public struct Schedule: Sendable {
     }
 
     private func serve(until shutdown: GracefulShutdown, _ job: (Run) async throws -> Void) async throws {
-        try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: shutdown, standingBy: standBy) { hold in
-            try await Scheduler(schedule: self, hold: hold, shutdown: shutdown).run(job)
+        try await RepeatedBody.track { runs in
+            try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: shutdown, standingBy: standBy) {
+                try await Scheduler(schedule: self, hold: $0, shutdown: shutdown)
+                    .run { run in try await runs.run { try await job(run) } }
+            }
         }
     }
 

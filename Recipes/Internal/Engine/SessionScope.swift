@@ -34,7 +34,8 @@ final class SessionScope: Sendable {
 
     /// Runs the body in a child task. It may be called only once.
     ///
-    /// - Throws: what the body throws; `closed` if the client was closed before the body had ended.
+    /// - Throws: what the body throws; `closed` if the client was closed before the body had ended. Its outcome is
+    ///   unknown if the body has begun.
     func run<R>(_ body: () async throws -> R) async throws -> R {
         guard let ticket else { throw ZooKeeperError.closing(at: path) }
         var isInTime = false
@@ -45,7 +46,9 @@ final class SessionScope: Sendable {
             try await end.wait()
             return true
         }
-        guard isInTime || Task.isCancelled else { throw ZooKeeperError.closing(at: path, underlying: result.cause) }
+        guard isInTime || Task.isCancelled else {
+            throw ZooKeeperError.closing(at: path, underlying: result.cause).afterWrite()
+        }
         return try result.get()
     }
 

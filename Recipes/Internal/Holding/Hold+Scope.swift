@@ -39,12 +39,15 @@ extension Hold {
     ///
     /// - Parameter isNested: whether this is an inner scope of a reentrant lock, for which ``join()`` was called.
     /// - Throws: `holdLost` if the hold was lost before the body ended, including a loss that only the release reveals.
+    ///   Its outcome is unknown if the body has begun.
     func scope<R>(isNested: Bool = false, _ body: () async throws -> R) async throws -> R {
         // Drop the ended scopes, or a chain of bodies that start each other as tasks would keep every earlier hold.
         let holds = TaskHolds.current.filter { !$0.first.scopes.isOver } + [HeldScope(first: self)]
         let (recipeTrace, client) = (recipeTrace, client)
+        var hasBegun = false
         let result = await run(isNested: isNested) {
-            try await TaskHolds.$current.bind(holds) {
+            hasBegun = true
+            return try await TaskHolds.$current.bind(holds) {
                 guard let recipeTrace else { return try await body() }
                 return try await client.within(RecipeStep(.hold, of: recipeTrace.recipe, at: recipeTrace.path)) {
                     try await body()
@@ -52,7 +55,7 @@ extension Hold {
             }
         }
         // `latest` is this hold, unless the body has downgraded a write lock. Then it is the resulting read hold.
-        guard latest.loss == nil else { throw latest.lostError(underlying: result.cause) }
+        guard latest.loss == nil else { throw latest.lostError(underlying: result.cause).afterWrite(if: hasBegun) }
         return try result.get()
     }
 

@@ -18,7 +18,8 @@ import Synchronization
 ///   lost with its session, and its grant reports that once. A call that may have changed data when the session expired
 ///   throws `sessionExpired`, and the next call uses a new session.
 /// - **While no server can be reached**, single requests throw `unreachable` after `connectTimeout`. Recipes wait until
-///   their own timeouts.
+///   their own timeouts. A session that the client gives up meanwhile is closed once the next session is connected and
+///   the old session's closures have ended, so that its nodes block nobody.
 /// - **Identities** come from the `credentials` option. An identity added with `authenticate` lasts for only one
 ///   session.
 /// - **In a service**, call ``run()`` to keep a session open at all times and close it on shutdown. Otherwise, sessions
@@ -27,6 +28,8 @@ public final class EnsembleClient: SessionSource {
     private struct State {
         var session: ZooKeeperClient?
         var options: ZooKeeperClient.Options
+        /// The last session that was given up without a word from a server.
+        var abandoned: AbandonedSession?
         var isClosed = false
     }
 
@@ -90,6 +93,8 @@ public final class EnsembleClient: SessionSource {
             state.options.resume = nil
             // A session that awaits the first quorum does not end until a server has answered or the client is closed.
             state.options.awaitsFirstQuorum = false
+            state.abandoned = state.session.flatMap(AbandonedSession.init) ?? state.abandoned
+            state.abandoned?.close(beside: session)
             state.session = session
             if state.isClosed { session.driver.closeInBackground() }
             return session

@@ -34,7 +34,7 @@ public final class TestEnsemble: Sendable {
     private struct Clients {
         var single: [ZooKeeperClient] = []
         var lasting: [EnsembleClient] = []
-        var cutOff: [(client: ZooKeeperClient, runtime: TestRuntime)] = []
+        var cutOff: [(session: ZooKeeperClient, connection: TestConnection)] = []
     }
 
     private let clients = Mutex(Clients())
@@ -74,7 +74,7 @@ public final class TestEnsemble: Sendable {
     public func connect(
         options: ZooKeeperClient.Options = .init(sessionTimeout: .seconds(5))
     ) async throws(ZooKeeperError) -> ZooKeeperClient {
-        let runtime = TestRuntime(try SystemRuntime(), clock)
+        let runtime = try TestConnection(clock).makeRuntime()
         let client = try await ZooKeeperClient.connect(to: connectString, options: options, on: runtime)
         clients.withLock { $0.single.append(client) }
         return client
@@ -86,10 +86,8 @@ public final class TestEnsemble: Sendable {
     public func ensembleClient(
         options: ZooKeeperClient.Options = .init(sessionTimeout: .seconds(5))
     ) throws(ZooKeeperError) -> EnsembleClient {
-        let system = try SystemRuntime()
-        let client = try EnsembleClient(connectingTo: connectString, options: options) { [clock] in
-            TestRuntime(system.sibling(), clock)
-        }
+        let connection = try TestConnection(clock)
+        let client = try EnsembleClient(connectingTo: connectString, options: options) { connection.makeRuntime() }
         clients.withLock { $0.lasting.append(client) }
         return client
     }
@@ -142,9 +140,9 @@ public final class TestEnsemble: Sendable {
         var expired: [SessionID] = []
         // Advance the cut-off clients first, so that they notice the loss of their locks before other clients can
         // acquire them.
-        for (client, runtime) in cutOff {
+        for (client, connection) in cutOff {
             let (session, timeout) = (client.sessionID, client.sessionTimeout)
-            if await runtime.staySilent(for: duration, client.driver) >= timeout { expired.append(session) }
+            if await connection.staySilent(for: duration) >= timeout { expired.append(session) }
         }
         clock.advance(by: duration)
         for session in expired {
@@ -158,14 +156,15 @@ public final class TestEnsemble: Sendable {
 
     // MARK: Faults
 
-    /// Cuts one session off from all servers until ``recover()``.
+    /// Cuts a client off from all servers until ``recover()``. If the session belongs to an `EnsembleClient`, the
+    /// sessions that replace it are cut off too.
     ///
     /// - Throws: `.badArguments` for a client that this ensemble has not made.
     public func cutOff(_ client: ZooKeeperClient) async throws(ZooKeeperError) {
-        guard let runtime = client.runtime as? TestRuntime, runtime.clock === clock else {
+        guard let connection = (client.runtime as? TestRuntime)?.connection, connection.clock === clock else {
             throw ZooKeeperError(.badArguments, message: "only a client that this ensemble has made can be cut off")
         }
-        if await runtime.cutOff(client.driver) { clients.withLock { $0.cutOff.append((client, runtime)) } }
+        if await connection.cutOff() { clients.withLock { $0.cutOff.append((client, connection)) } }
     }
 
     /// Injects a fault. Leader faults affect the current leader. This returns as soon as the fault is in place, without
@@ -195,7 +194,7 @@ public final class TestEnsemble: Sendable {
     /// - Throws: `.cancelled`, and the errors of `LocalQuorum.restart`.
     public func recover() async throws(ZooKeeperError) {
         clients.withLock { clients in
-            for (_, runtime) in clients.cutOff { runtime.heal() }
+            for (_, connection) in clients.cutOff { connection.heal() }
             clients.cutOff = []
         }
         await quorum.heal()

@@ -8,66 +8,42 @@ import Synchronization
 /// Recipes see every jump of the clock. The session's own timers see only the jumps that happen while it is cut off.
 final class TestRuntime: ClientRuntime {
     private struct State {
-        /// The total duration of the clock jumps that happened while the session was cut off.
-        var skipped = Duration.zero
-        /// The value of `sessionNow` when the session was cut off, or `nil` if it is not cut off.
-        var cutSince: Instant?
+        /// The session's driver, from its first connection attempt until its end.
+        var driver: SessionDriver?
         /// The number of the current connection or connection attempt.
         var link: UInt32?
     }
 
     private static let reason = "the test has cut this client off"
 
-    let clock: EnsembleClock
+    let connection: TestConnection
     private let system: SystemRuntime
     private let state = Mutex(State())
 
-    init(_ system: SystemRuntime, _ clock: EnsembleClock) {
+    init(_ system: SystemRuntime, _ connection: TestConnection) {
         self.system = system
-        self.clock = clock
+        self.connection = connection
     }
 
-    // MARK: From the test
+    // MARK: From the test, on the event loop
 
-    /// Closes the connection, and makes all new connections fail until ``heal()`` is called.
-    /// - Returns: `false` if the session was already cut off.
-    func cutOff(_ driver: SessionDriver) async -> Bool {
-        await onLoop { [self] in
-            guard !isCutOff else { return false }
-            let now = sessionNow
-            state.withLock { $0.cutSince = now }
-            guard let link = state.withLock(\.link) else { return true }
-            disconnect(link)
-            driver.lost(link, Self.reason)
-            return true
-        }
+    func dropConnection() {
+        guard case (let driver?, let link?) = state.withLock({ ($0.driver, $0.link) }) else { return }
+        disconnect(link)
+        driver.lost(link, Self.reason)
     }
 
-    func heal() { state.withLock { $0.cutSince = nil } }
+    func runTimers() { state.withLock(\.driver)?.timerFired() }
 
-    /// Advances the clock of a session that is cut off, and runs its timers.
-    /// - Returns: the total time for which the session has been cut off.
-    func staySilent(for duration: Duration, _ driver: SessionDriver) async -> Duration {
-        await onLoop { [self] in
-            guard let since = state.withLock(\.cutSince) else { return .zero }
-            state.withLock { $0.skipped += duration }
-            driver.timerFired()
-            return sessionNow.duration(since: since)
-        }
-    }
-
-    private var isCutOff: Bool { state.withLock { $0.cutSince != nil } }
-    private var skipped: Duration { state.withLock(\.skipped) }
-
-    private func onLoop<R: Sendable>(_ work: @escaping @Sendable () -> R) async -> R {
-        await withCheckedContinuation { waiter in submit { waiter.resume(returning: work()) } }
-    }
+    private var clock: EnsembleClock { connection.clock }
+    private var isCutOff: Bool { connection.isCutOff }
+    private var skipped: Duration { connection.skipped }
 
     // MARK: Time
 
     var now: Instant { clock.now.value }
     var wallTime: WallTime { clock.wallTime }
-    var sessionNow: Instant { system.now.advanced(by: skipped) }
+    var sessionNow: Instant { connection.sessionNow }
     var turn: Instant { system.turn.advanced(by: skipped) }
 
     func sleep(until moment: Instant) async throws(CancellationError) {
@@ -79,6 +55,19 @@ final class TestRuntime: ClientRuntime {
     }
 
     // MARK: Network
+
+    func runtimeForClosing() -> (any ClientRuntime)? { connection.makeRuntime() }
+
+    func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
+        if state.withLock({ exchange(&$0.driver, with: driver) }) == nil { connection.began(self) }
+        system.resolve(attempt, host, for: driver)
+    }
+
+    func stop() {
+        connection.ended(self)
+        state.withLock { $0.driver = nil }
+        system.stop()
+    }
 
     func connect(_ link: UInt32, address: Int, for driver: SessionDriver) {
         guard !isCutOff else { return submit { driver.lost(link, Self.reason) } }
@@ -102,9 +91,4 @@ final class TestRuntime: ClientRuntime {
     func submit(_ work: @escaping @Sendable () -> Void) { system.submit(work) }
     func probe(_ host: HostAddress, for driver: SessionDriver) { system.probe(host, for: driver) }
     func awaitWritable() { system.awaitWritable() }
-    func stop() { system.stop() }
-
-    func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
-        system.resolve(attempt, host, for: driver)
-    }
 }

@@ -33,8 +33,8 @@ package protocol ClientRuntime: AnyObject, Sendable {
     var warningLog: WarningLog? { get }
     /// Schedules `work` on the event loop. Work runs in the order of submission.
     func submit(_ work: @escaping @Sendable () -> Void)
-    /// Returns a new runtime with the same clock and network, on which an unconfirmed close can be repeated. The
-    /// default is `nil`, which leaves such a session to expire.
+    /// Returns a new runtime with the same clock and network, on which a session that no server has ended can be
+    /// closed. The default is `nil`, which leaves such a session to expire.
     func runtimeForClosing() -> (any ClientRuntime)?
 
     // MARK: On the loop

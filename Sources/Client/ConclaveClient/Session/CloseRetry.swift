@@ -55,7 +55,8 @@ final class CloseRetry: Sendable {
         guard let closedAt = driver.state.withLock({ $0.closedWhileAliveAt }),
             let runtime = driver.runtime.runtimeForClosing()
         else { return false }
-        let deadline = min(runtime.now.advanced(by: Self.timeLimit), closedAt.advanced(by: Self.totalTimeLimit))
+        let rest = Self.totalTimeLimit - driver.runtime.sessionNow.duration(since: closedAt)
+        let deadline = runtime.now.advanced(by: min(Self.timeLimit, rest))
         let ticket = driver.ticket
         return await attempts.withLock { attempts in
             if let attempts { return attempts }
@@ -65,6 +66,16 @@ final class CloseRetry: Sendable {
             attempts = task
             return task
         }.value
+    }
+
+    /// Tries to end an ``AbandonedSession``, on the same network as `runtime`.
+    ///
+    /// - Returns: whether a server has confirmed that the session is over.
+    static func end(_ ticket: SessionTicket, through access: SessionAccess, beside runtime: any ClientRuntime) async
+        -> Bool
+    {
+        guard let first = runtime.runtimeForClosing() else { return false }
+        return await end(ticket, through: access, startingOn: first, before: first.now.advanced(by: timeLimit))
     }
 
     private static func end(

@@ -39,6 +39,8 @@ package final class OpenScopes: Sendable {
         var lastNumber: UInt64 = 0
         /// This signal is created when the session starts closing, and fires when all scopes have ended.
         var drained: OneShot<Void>?
+        /// This signal exists while ``untilEmpty()`` waits, and fires when all scopes have ended.
+        var emptied: OneShot<Void>?
     }
 
     private let state = Mutex(State())
@@ -59,10 +61,20 @@ package final class OpenScopes: Sendable {
     }
 
     private func leave(_ number: UInt64) {
-        state.withLock { state in
+        let (drained, emptied) = state.withLock { state -> (OneShot<Void>?, OneShot<Void>?) in
             state.open[number] = nil
-            return state.open.isEmpty ? state.drained : nil
-        }?.fire(())
+            return state.open.isEmpty ? (state.drained, state.emptied.take()) : (nil, nil)
+        }
+        drained?.fire(())
+        emptied?.fire(())
+    }
+
+    /// Waits until no scope is open. It cancels no body, and has no time limit.
+    func untilEmpty() async throws(CancellationError) {
+        try await state.withLock { state -> OneShot<Void>? in
+            if !state.open.isEmpty, state.emptied == nil { state.emptied = OneShot() }
+            return state.emptied
+        }?.wait()
     }
 
     /// Cancels the bodies of all scopes, and waits until they have ended or `limit` has passed. Cancelling the caller

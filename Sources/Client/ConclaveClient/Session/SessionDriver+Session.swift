@@ -16,6 +16,14 @@ extension SessionDriver {
     /// Whether the client was closed without a reply from a server, so that its session may still exist.
     var isCloseUnconfirmed: Bool { state.withLock { $0.machine.end?.cause == .closed && !$0.wasEndedByServer } }
 
+    /// Whether the session was established and has ended without a word from a server, so that it may still exist.
+    var mayOutliveItsEnd: Bool {
+        state.withLock { state in
+            guard let end = state.machine.end, end.cause != .unreachable else { return false }
+            return !state.wasEndedByServer && state.machine.identity.session != .none
+        }
+    }
+
     /// Waits until the instruments have received all events. Call this only after the session has ended.
     func waitUntilDelivered() async { await reporter.dispatcher?.waitUntilDelivered() }
 

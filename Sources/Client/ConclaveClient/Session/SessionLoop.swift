@@ -37,7 +37,7 @@ package enum SessionLoop: Sendable {
     ) async throws -> R {
         let runtime: any ClientRuntime =
             if case .given(let source) = self { source.runtime } else { try AmbientRuntime.current().make() }
-        var (hasConnected, hasFailed) = (false, false)
+        var (previous, hasFailed): (ZooKeeperClient?, Bool) = (nil, false)
         while true {
             let start = runtime.now
             var stage = Failure.Stage.connecting
@@ -45,9 +45,9 @@ package enum SessionLoop: Sendable {
                 switch self {
                 case .own(let servers, var options):
                     // Only the first session can resume an earlier one.
-                    if hasConnected { options.resume = nil }
+                    if previous != nil { options.resume = nil }
                     let result: R? = try await withZooKeeperClient(connectedTo: servers, options: options) { client in
-                        hasConnected = true
+                        exchange(&previous, with: client).flatMap(AbandonedSession.init)?.close(beside: client)
                         defer { stage = client.state == .expired || client.lacksConnection ? .disconnected : .working }
                         return try await body(client)
                     }

@@ -2,13 +2,12 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSimulator
 
-/// The parts of a client that exist only in an embedded run: its session file, and the extra connections that end its
+/// The parts of a client that exist only in an embedded run: its session file, and the end of its
 /// predecessor's session.
 ///
 /// The record's format and the code that ends a session are the product's. The file and its lock are simulated.
 final class SimulatedReplica {
     let localServer: Int
-    private(set) var closingRuntimes: [SimulatedRuntime] = []
     private let process: ClientProcess
     private var recorded = SessionID.none
 
@@ -17,8 +16,8 @@ final class SimulatedReplica {
     }
 
     /// Starts to end the session in the file. Returns `false` if the file names none.
-    func endPredecessor(through access: SessionAccess) -> Bool {
-        guard let record = SessionRecord(process.world.sessionFile), let runtime = makeClosingRuntime() else {
+    func endPredecessor(through access: SessionAccess, on runtimes: ClosingRuntimes) -> Bool {
+        guard let record = SessionRecord(process.world.sessionFile), let runtime = runtimes.make() else {
             return false
         }
         Task(executorPreference: process) { await access.end(record.ticket, on: runtime) }
@@ -31,13 +30,5 @@ final class SimulatedReplica {
         recorded = client.sessionID
         let record = SessionRecord(origin: [UInt8](repeating: 0, count: 32), ticket: client.ticket)
         process.tell { $0.sessionFile = record.bytes }
-    }
-
-    func makeClosingRuntime() -> SimulatedRuntime? {
-        guard !process.isDead else { return nil }
-        let runtime = SimulatedRuntime(process, continuing: WireWitness(), planted: nil)
-        runtime.replica = self
-        closingRuntimes.append(runtime)
-        return runtime
     }
 }

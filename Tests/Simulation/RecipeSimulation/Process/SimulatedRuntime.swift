@@ -18,8 +18,8 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
 
     let process: ClientProcess
     var usesLockShortcuts = true
-    /// The replica that this runtime belongs to, if the client is embedded.
-    weak var replica: SimulatedReplica?
+    /// Provides further connections to the same process. Without it, a session that was given up has to expire.
+    weak var closingRuntimes: ClosingRuntimes?
     private(set) var witness: WireWitness
     /// The session's driver, from the start of the session until its end.
     private(set) var driver: SessionDriver?
@@ -103,7 +103,7 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
 
     func submit(_ work: @escaping @Sendable () -> Void) { process.submit(work) }
 
-    func runtimeForClosing() -> (any ClientRuntime)? { replica?.makeClosingRuntime() }
+    func runtimeForClosing() -> (any ClientRuntime)? { closingRuntimes?.make() }
 
     func resolve(_ attempt: UInt32, _ host: HostAddress, for driver: SessionDriver) {
         self.driver = driver

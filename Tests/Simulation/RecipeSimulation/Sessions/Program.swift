@@ -23,6 +23,7 @@ final class Program: @unchecked Sendable {
     /// The runtime of the current session.
     private(set) var runtime: SimulatedRuntime
     private let replica: SimulatedReplica?
+    private let closingRuntimes: ClosingRuntimes
     var journal: RecipeJournal
     var decisionWaits: [DecisionWait] = []
 
@@ -55,6 +56,7 @@ final class Program: @unchecked Sendable {
         self.servers = servers
         journal = RecipeJournal(process: number, scenario: scenario)
         runtime = SimulatedRuntime(process, continuing: WireWitness(), planted: planted)
+        closingRuntimes = ClosingRuntimes(process)
         replica = scenario.isEmbedded ? SimulatedReplica(process, localServer: number - servers) : nil
     }
 
@@ -81,7 +83,7 @@ final class Program: @unchecked Sendable {
     /// Passes an event to the session's runtime and to those that end other sessions. Each ignores the others' links.
     func forEachRuntime(_ event: (SimulatedRuntime) -> Void) {
         event(runtime)
-        replica?.closingRuntimes.forEach(event)
+        closingRuntimes.all.forEach(event)
     }
 
     var nextDeadline: Instant {
@@ -163,7 +165,9 @@ final class Program: @unchecked Sendable {
 
     /// Runs the workload with one `EnsembleClient` for all sessions.
     private func live(with hosts: String, _ options: ZooKeeperClient.Options) async {
-        if replica?.endPredecessor(through: SessionAccess(servers: hosts, options: options)) == true {
+        if replica?.endPredecessor(through: SessionAccess(servers: hosts, options: options), on: closingRuntimes)
+            == true
+        {
             journal.count("restarts with a session file")
         }
         do {
@@ -182,7 +186,7 @@ final class Program: @unchecked Sendable {
         believe()
         if scenario.isLasting, journal.session != .none { journal.replacedSessions += 1 }
         runtime = SimulatedRuntime(process, continuing: runtime.witness.continued, planted: planted)
-        runtime.replica = replica
+        if scenario.isLasting { runtime.closingRuntimes = closingRuntimes }
         runtime.usesLockShortcuts = !scenario.hasPlainLocks
         (believedUntil, hasNewHold, isReleased, journal.finalSyncZxid) = (.start, false, false, nil)
         return runtime

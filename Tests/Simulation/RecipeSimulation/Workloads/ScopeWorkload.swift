@@ -110,10 +110,16 @@ struct ScopeWorkload: Sendable {
         } _: { delivery in
             conclude(ticket, nil)
             await body(delivery.hold, ticket, resources: [place.path + "/" + delivery.name])
-            // Behave like a body that a shutdown has cut short. Its item is then created again.
-            if Task.isCancelled, program.chance({ $0.chance(perMille: 700) }) {
+            if Task.isCancelled {
+                // A body that a shutdown has cut short throws or simply returns, and its item is created again in both
+                // cases. A body that has completed its work says so.
                 ticket.number = nil
-                throw CancellationError()
+                guard program.chance({ $0.chance(perMille: 300) }) else {
+                    if program.chance({ $0.chance(perMille: 500) }) { throw CancellationError() }
+                    return
+                }
+                program.journal.takes.append(.init(path: place.path, payloads: [delivery.item], isByConsumer: true))
+                return try await delivery.finish()
             }
             program.journal.takes.append(.init(path: place.path, payloads: [delivery.item], isByConsumer: true))
         }

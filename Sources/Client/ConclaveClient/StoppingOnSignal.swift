@@ -10,7 +10,8 @@ import ConclaveSystem
 /// ```
 ///
 /// The signal cancels the body. When the body has ended, the client is closed and the call returns, so another replica
-/// can take over at once. A further signal, more than a second after the first, ends the process immediately.
+/// can take over at once. To let running work finish instead, use ``waitForShutdownSignal()``. A further signal, more
+/// than a second after the first, ends the process immediately.
 ///
 /// A normal return is how the call reports the signal, so a loop that restarts the service must end when a call
 /// returns. If the cancelled body throws an error of its own, the call throws that error, and the next call reports the
@@ -22,7 +23,7 @@ import ConclaveSystem
 /// - Parameters:
 ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
 ///   - options: the options of each session.
-///   - stopsOnSignal: whether to handle the signals. The library never does so otherwise.
+///   - stopsOnSignal: whether to handle the signals. Only ``waitForShutdownSignal()`` does so otherwise.
 ///   - body: the service, which runs with the caller's actor isolation.
 /// - Throws: what the body throws, except for the cancellation that a signal has caused; `badArguments` for an invalid
 ///   connect string or invalid options.
@@ -34,12 +35,57 @@ public func withEnsembleClient(
     try await runUntilSignal { try await withEnsembleClient(connectingTo: servers, options: options, body) }
 }
 
+/// Returns when the process receives SIGTERM or SIGINT. Pass this function as a recipe's `until:`, so that running work
+/// finishes at a deployment.
+///
+/// ```swift
+/// try await withEnsembleClient(connectingTo: "zk1:2181,zk2:2181,zk3:2181") { ensemble in
+///     let jobs = DistributedQueue<Job>(ensemble, at: "/queues/jobs")
+///     try await jobs.consume(until: waitForShutdownSignal) { delivery in try await run(delivery.item) }
+/// }
+/// ```
+///
+/// Any number of tasks may wait. Once a signal has arrived, the process counts as shutting down for good: every later
+/// call returns at once, and `withEnsembleClient` with `stopsOnSignal: true` returns without running its body. A further
+/// signal, more than a second after the first, ends the process immediately.
+///
+/// Do not call this function inside `stopsOnSignal: true`, because the same signal then cancels the running work.
+///
+/// The call replaces the process's handlers of the two signals. If all waits are cancelled before a signal arrives, the
+/// former handlers are restored.
+///
+/// - Throws: `CancellationError` if the task is cancelled first; `systemError` if the process has no descriptor or
+///   thread left for handling signals.
+@Sendable public func waitForShutdownSignal() async throws {
+    let request: OneShot<ContinuousClock.Instant>
+    do {
+        request = try ShutdownSignals.listen()
+    } catch {
+        // A recipe takes an error of its `until:` for the request to shut down, and does not report it.
+        let message = "shutting down, because signals cannot be handled"
+        WarningLog.standardError.write(.error, topic: message, "\(message): \(error)")
+        throw ZooKeeperError(.systemError, message: message, underlying: error)
+    }
+    // After a signal the handlers stay, because a repetition of that signal must not kill the work that is finishing.
+    defer { if request.value == nil { ShutdownSignals.stopListening(leavingRequestPending: false) } }
+    _ = try await request.wait()
+}
+
 /// Runs `body`, and cancels it on SIGTERM or SIGINT. A cancellation that a signal has caused is not thrown.
 package func runUntilSignal(_ body: () async throws -> Void) async throws {
     let request = try ShutdownSignals.listen()
-    // A caller that gets an error cannot tell that a signal has arrived, and may start the service again.
-    var throwsError = false
-    defer { ShutdownSignals.stopListening(leavingRequestPending: throwsError) }
+    do {
+        try await runUntilStopped(by: request, body)
+    } catch {
+        // A caller that gets an error cannot tell that a signal has arrived, and may start the service again.
+        ShutdownSignals.stopListening(leavingRequestPending: true)
+        throw error
+    }
+    ShutdownSignals.stopListening(leavingRequestPending: false)
+}
+
+/// Runs `body` unless `request` has fired, and cancels it when `request` fires. That cancellation is not thrown.
+package func runUntilStopped(by request: OneShot<some Sendable>, _ body: () async throws -> Void) async throws {
     guard request.value == nil else { return }
     let result: Result<Void, any Error> = await BorrowedClosure.lend {
         try await body()
@@ -52,7 +98,5 @@ package func runUntilSignal(_ body: () async throws -> Void) async throws {
             group.cancelAll()
         }
     }
-    guard case .failure(let error) = result, request.value == nil || !error.isCancellation else { return }
-    throwsError = true
-    throw error
+    if case .failure(let error) = result, request.value == nil || !error.isCancellation { throw error }
 }

@@ -320,7 +320,11 @@ let package = Package(
                 "ConclaveCore", "ConclaveSystem", "ConclaveSession", "ConclaveClient", "Recipes", "RecipesTesting",
                 "ReleasedProgram", "TestFixtures", "TestLanes",
             ], path: "Tests/Client/RecipesTestingTests",
-            exclude: ["Calls/README.md"], swiftSettings: strict),
+            swiftSettings: strict),
+        .testTarget(
+            name: "RecipeCallTests",
+            dependencies: ["ConclaveCore", "ConclaveSystem", "ConclaveClient", "Recipes", "TestLanes", "VirtualTime"],
+            path: "Tests/Client/RecipeCallTests", exclude: ["README.md"], swiftSettings: strict),
         .testTarget(
             name: "RecipesEmbeddedTests",
             dependencies: ["ConclaveConsensus", "ConclaveServer", "ConclaveSystem", "RecipesEmbedded", "TestLanes"],

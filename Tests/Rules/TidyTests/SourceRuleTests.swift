@@ -109,7 +109,7 @@ import Testing
         // TestLanes ends tests that take too long; simulated time costs none.
         let exempt = [
             "Tests/Rules/TidyTests/", "Tests/Support/TestLanes/", "Tests/Simulation/RecipeSimulation/",
-            "Tests/Client/RecipesTestingTests/Calls/Line.swift", "Tests/Support/VirtualTime/",
+            "Tests/Support/VirtualTime/",
         ]
         for file in tree.files
         where file.path.hasPrefix("Tests/") && !exempt.contains(where: { file.path.hasPrefix($0) }) {

@@ -15,7 +15,7 @@ package enum LiveServer {
     }
 
     static func provide(for body: () async throws -> Void) async throws {
-        if let foreign = TestSettings.current.foreignServers {
+        if VirtualWorld.current == nil, let foreign = TestSettings.current.foreignServers {
             return try await $servers.withValue(foreign) { try await body() }
         }
         // If the server removed a container during a test, the extra requests would upset tests that count requests.

@@ -13,11 +13,13 @@ package struct OnVirtualTime: SuiteTrait, TestTrait, TestScoping {
     private static let turnstile = Turnstile(places: ProcessInfo.processInfo.activeProcessorCount)
 
     package let isRecursive = true
+    /// Whether `CONCLAVE_TEST_SERVERS` moves the test to real time.
+    fileprivate let allowsSockets: Bool
 
     package func provideScope(for test: Test, testCase: Test.Case?, performing function: Body) async throws {
         guard testCase != nil else { return try await function() }
         let settings = TestSettings.current
-        let isReal = settings.usesSockets || test.traits.contains { $0 is FewAtOnce }
+        let isReal = allowsSockets && settings.usesSockets || test.traits.contains { $0 is FewAtOnce }
         if !isReal {
             await Self.turnstile.enter()
             for seed in settings.seeds {
@@ -68,7 +70,10 @@ package struct AlsoOnSockets: TestTrait {}
 
 extension Trait where Self == OnVirtualTime {
     /// Runs the tests on virtual time, on one thread, in an order that a seed chooses.
-    package static var virtual: OnVirtualTime { OnVirtualTime() }
+    package static var virtual: OnVirtualTime { OnVirtualTime(allowsSockets: true) }
+
+    /// Works like ``virtual``, for tests that could not run in real time, for example because they wait for minutes.
+    package static var virtualOnly: OnVirtualTime { OnVirtualTime(allowsSockets: false) }
 }
 
 extension Trait where Self == AlsoOnSockets {

@@ -9,6 +9,8 @@ package struct TestServer: Sendable {
     package let connectString: String
     /// Ends a session as if its timeout had passed, and returns whether the session existed.
     package let expire: @Sendable (SessionID) async -> Bool
+    /// Stops the server, and starts it again with its data after the given time. Only a virtual server can do this.
+    package let interrupt: @Sendable (_ outage: Duration) async throws -> Void
     private let stop: @Sendable () async -> Void
 
     /// Runs a body with a new server, and stops the server however the body ends.
@@ -43,15 +45,24 @@ package struct TestServer: Sendable {
     ) async throws -> TestServer {
         // Session ids derive from the time of the start, which must differ between two servers.
         try await world.scheduler.sleep(for: .milliseconds(1))
-        let server = try VirtualServer(configuration, snapshot: snapshot, on: world.scheduler)
-        world.servers.append(server)
-        let listener = world.network.listen { server.accept($0) }
+        var disk = SimulatedDisk()
+        if let snapshot { disk.put(snapshot, at: "/data/version-2/snapshot.0") }
+        let index = world.servers.count
+        world.servers.append(try VirtualServer(configuration, disk: disk, on: world.scheduler))
+        let listener = world.network.listen { world.servers[index].accept($0) }
         let stop: @Sendable () -> Void = {
             listener.close()
-            server.stop()
+            world.servers[index].stop()
         }
         world.scheduler.atEnd(stop)
-        return TestServer(connectString: listener.connectString, expire: { server.expire($0) }, stop: { stop() })
+        return TestServer(
+            connectString: listener.connectString, expire: { world.servers[index].expire($0) },
+            interrupt: { outage in
+                world.servers[index].stop()
+                try await world.scheduler.sleep(for: outage)
+                world.servers[index] = try VirtualServer(
+                    configuration, disk: world.servers[index].disk, on: world.scheduler)
+            }, stop: { stop() })
     }
 
     private static func real(_ configuration: ServerConfiguration, _ snapshot: [UInt8]?) async throws -> TestServer {
@@ -63,6 +74,7 @@ package struct TestServer: Sendable {
         let server = try await ZooKeeperServer.start(configuration)
         return TestServer(
             connectString: server.connectString, expire: { await server.expire($0) == true },
+            interrupt: { _ in throw ZooKeeperError(.unimplemented, message: "an outage needs the trait .virtualOnly") },
             stop: { await server.stop() })
     }
 }

@@ -37,6 +37,7 @@ final class VirtualRuntime: ClientRuntime, @unchecked Sendable {
     var continuousNow: ContinuousClock.Instant { scheduler.continuousNow }
     var wallTime: WallTime { scheduler.moment.wall }
     var executor: (any TaskExecutor)? { scheduler }
+    var warningLog: WarningLog? { world.warningLog }
 
     func random() -> UInt64 { scheduler.random.next() }
 

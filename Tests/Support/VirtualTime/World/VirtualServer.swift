@@ -22,13 +22,10 @@ final class VirtualServer: @unchecked Sendable {
     private var accepted: [any TestLink] = []
     private var isStopped = false
 
-    /// - Parameter snapshot: the contents of a snapshot file from which the server starts.
-    init(_ configuration: ServerConfiguration, snapshot: [UInt8]?, on scheduler: Scheduler) throws {
+    init(_ configuration: ServerConfiguration, disk: SimulatedDisk, on scheduler: Scheduler) throws {
         (self.scheduler, timer) = (scheduler, VirtualTimer(on: scheduler))
         var (options, tree, storage) = (configuration.serverOptions, TreeOptions(), StorageOptions())
         (options.turnNanoseconds, tree.extendedTypes, storage.preallocateBytes) = (nil, options.extendedTypes, 4_096)
-        var disk = SimulatedDisk()
-        if let snapshot { disk.put(snapshot, at: "/data/version-2/snapshot.0") }
         var recovery = Recovery(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage)
         var loader = TreeLoader(options: tree)
         let store = try recovery.open(into: &loader).store
@@ -38,10 +35,13 @@ final class VirtualServer: @unchecked Sendable {
         handle { $0.handle(.start, at: $1) }
     }
 
+    var disk: SimulatedDisk { performer.store.disk }
+
     /// Describes each watch that a client has set.
     var watches: [String] { replica.inspector.watches.watchersByPath.map { "a watch on \($0.path.text)" }.sorted() }
 
     func accept(_ link: any TestLink) {
+        guard !isStopped else { return link.cut() }
         let id = replica.connectionOpened(peer: "127.0.0.1:4000", peerAddress: "127.0.0.1", at: scheduler.moment)
         links[id] = link
         accepted.append(link)

@@ -23,6 +23,8 @@ package final class VirtualWorld: @unchecked Sendable {
     let scheduler: Scheduler
     let network: VirtualNetwork
     var servers: [VirtualServer] = []
+    /// Where the clients without instruments print.
+    private(set) var warningLog: WarningLog?
     private var sessions: [VirtualRuntime] = []
     private let stuck = OneShot<Void>()
     private var isOver = false
@@ -58,6 +60,9 @@ package final class VirtualWorld: @unchecked Sendable {
         }
         return await outcome.outcome()
     }
+
+    /// Makes the clients that the running test opens from now on print their warnings to `log`.
+    package static func printWarnings(to log: WarningLog) { current?.warningLog = log }
 
     func makeRuntime() -> VirtualRuntime {
         let runtime = VirtualRuntime(in: self)

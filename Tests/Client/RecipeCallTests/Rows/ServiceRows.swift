@@ -11,7 +11,7 @@ func addServices(to table: Table) {
         try await listed($1.peer)
         await registration.release()
     }
-    services.row("withRegistration(_:timeout:_:)", .wait, body: .goesOn(.succeeds)) { it, s in
+    services.row("withRegistration(_:timeout:_:)", .wait, body: .goesOn(.succeeds), records: .nothing) { it, s in
         try await it.withRegistration(.init(service: "shop", id: s.name, address: "host-7"), timeout: s.timeout) { _ in
             try await s.work()
             try await eventually { try await services(s.peer).instances(of: "shop").map(\.id) == [s.name] }
@@ -51,7 +51,7 @@ func addServices(to table: Table) {
         try await directory.ready()
         return ServicePicker(directory)
     }
-    picker.row("withInstance(_:)", .immediate, body: .goesOn(.succeeds)) { picker, s in
+    picker.row("withInstance(_:)", .immediate, body: .goesOn(.succeeds), records: .nothing) { picker, s in
         try await picker.withInstance { _ in try await s.work() }
     }
 }

@@ -1,4 +1,5 @@
 import Synchronization
+import Testing
 
 enum Situation: String, CaseIterable, Sendable {
     case beforeServers = "before servers exist"
@@ -13,6 +14,18 @@ enum Situation: String, CaseIterable, Sendable {
     case noServer = "with a mistyped address"
     case undecodableData = "with undecodable data"
     case throwingBody = "with a body that throws"
+    case undisturbedBody = "with a body that finishes"
+    case bodyReturnsWhenCancelled = "with a body that returns when it is cancelled"
+    case bodyIgnoresCancellation = "with a body that ignores its cancellation"
+    case bodyThrowsAnotherError = "with a body that throws its own error when it is cancelled"
+    case bodyWorksInTask = "with a body that works in an unstructured task"
+}
+
+/// What a call stores after its body has returned.
+enum WorkRecord: Sendable {
+    case nothing
+    /// The closure asks the servers whether the work counts as done.
+    case shown(by: @Sendable (Stage) async throws -> Bool)
 }
 
 /// Arranges something on the server. It is given the stage of the peer, whose connection never fails.
@@ -34,6 +47,8 @@ struct Row: Sendable {
     var variant: String?
     var conduct = Conduct.wait
     var body: Conduct.Body?
+    /// Every row with a body must say this.
+    var record: WorkRecord?
     /// Whether the call is made on something that a server has given.
     var isOnHandle = false
     /// Whether a name reaches the call by another way than its parameters.
@@ -51,6 +66,9 @@ struct Row: Sendable {
 
     var title: String { name + (variant.map { ", " + $0 } ?? "") }
 
+    /// A picked instance is no resource of the ensemble, so its body has nothing that it could outlive.
+    var reportsOverrun: Bool { name != "ServicePicker.withInstance(_:)" }
+
     /// Why a situation does not apply; `nil` if it does.
     func reason(against situation: Situation, _ call: PublicCall) -> String? {
         if let exemption { return exemption }
@@ -58,13 +76,20 @@ struct Row: Sendable {
         case .beforeServers, .noServer: return isOnHandle ? "is made on a handle that only a server gives" : nil
         case .unansweredWrite: return conduct.writes ? nil : "need not write"
         case .undecodableData: return given != nil ? nil : "needs no stored data"
-        case .throwingBody: return body != nil ? nil : "takes no body"
+        case .throwingBody, .bodyReturnsWhenCancelled, .bodyIgnoresCancellation, .bodyThrowsAnotherError,
+            .bodyWorksInTask:
+            return body != nil ? nil : "takes no body"
+        case .undisturbedBody: return if case .shown = record { nil } else { "records no work" }
         case .timeoutPasses where name.contains("within:"): return "limits only the time of its successor"
         case .zeroTimeout, .timeoutPasses: return call.hasTimeout ? nil : "has no timeout"
         case .unfitName: return call.takesName || isNamed ? nil : "takes no name"
         case .longOutage, .cancelledInOutage, .lostSession, .closedRoot: return nil
         }
     }
+}
+
+extension Row: CustomTestStringConvertible {
+    var testDescription: String { title }
 }
 
 /// Collects the rows.
@@ -108,13 +133,15 @@ struct Subject<Value: Sendable>: Sendable {
 
     /// Adds a row; ``Row`` explains the parameters. The call checks its own result.
     func row(
-        _ member: String, _ conduct: Conduct, body: Conduct.Body? = nil, isNamed: Bool = false,
+        _ member: String, _ conduct: Conduct, body: Conduct.Body? = nil, records record: WorkRecord? = nil,
+        isNamed: Bool = false,
         given: Arrangement? = nil, blocked: Arrangement? = nil, effect: (@Sendable (Stage) async throws -> Int)? = nil,
         _ call: @escaping @Sendable (Value, Stage) async throws -> Void
     ) {
         table.add(
             Row(
-                name: type + "." + member, variant: variant, conduct: conduct, body: body, isOnHandle: isHandle,
+                name: type + "." + member, variant: variant, conduct: conduct, body: body, record: record,
+                isOnHandle: isHandle,
                 isNamed: isNamed, given: given, blocked: blocked, effect: effect
             ) { [make] stage in
                 let value = try await make(stage)

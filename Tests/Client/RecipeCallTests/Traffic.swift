@@ -9,7 +9,7 @@ final class Traffic: ClientInstruments {
         var ended = 0
         var awaitsWrite = false
         var hasUnansweredWrite = false
-        var warnings: [String] = []
+        var warnings: [RecipeEvent] = []
     }
 
     private let line: Line
@@ -22,10 +22,11 @@ final class Traffic: ClientInstruments {
     var awaitsWrite: Bool { state.withLock(\.awaitsWrite) }
     /// Whether a write was sent and has ended without a reply.
     var hasUnansweredWrite: Bool { state.withLock(\.hasUnansweredWrite) }
-    var warnings: [String] { state.withLock(\.warnings) }
+    var warnings: [String] { state.withLock(\.warnings).map(\.description) }
+    var overruns: [RecipeEvent] { state.withLock(\.warnings).filter { $0.kind == .overran } }
 
     func happened(_ event: RecipeEvent) {
-        if event.level >= .warning { state.withLock { $0.warnings.append(event.description) } }
+        if event.level >= .warning { state.withLock { $0.warnings.append(event) } }
     }
 
     func dropAnswersAtNextWrite() { state.withLock { $0.awaitsWrite = true } }

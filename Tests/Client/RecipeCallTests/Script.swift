@@ -30,6 +30,11 @@ struct Script {
         case .noServer: await script.noServer()
         case .undecodableData: await script.undecodableData()
         case .throwingBody: await script.throwingBody()
+        case .undisturbedBody: await script.undisturbedBody()
+        case .bodyReturnsWhenCancelled: await script.interrupt(.returns)
+        case .bodyIgnoresCancellation: await script.interrupt(.ignores)
+        case .bodyThrowsAnotherError: await script.interrupt(.throwsAnother)
+        case .bodyWorksInTask: await script.interrupt(.worksInTask)
         }
         return script.deviations
     }
@@ -55,7 +60,7 @@ struct Script {
         await play("called at its beginning") { play in
             if hadSession { try await play.connect() }
             try await play.arrange()
-            await play.line.cut()
+            try await play.cut()
             try await Self.sitOut(play, expecting: ending)
         }
         // After the session a handle's calls are those of the situation "over a lost session".
@@ -63,7 +68,7 @@ struct Script {
         await play("called when the client has given a session up") { play in
             if hadSession { try await play.connect() }
             try await play.arrange()
-            await play.line.cut()
+            try await play.cut()
             try await play.failToConnect()
             try await Self.sitOut(play, expecting: ending)
         }
@@ -74,10 +79,10 @@ struct Script {
         let running = try await play.start()
         if ending.isAtOnce { _ = try await play.result(of: running) } else { try await play.letBegin(running) }
         for _ in 0..<3 {
-            await play.skipTimeouts()
+            try await play.skipTimeouts()
             _ = try await comesTrue(polls: 2) { running.result != nil }
         }
-        try await play.expire()
+        await play.expire()
         if !ending.maySucceed { _ = try await play.result(of: running) }
         try await play.recover()
         try await play.expect(ending, of: running)
@@ -87,7 +92,7 @@ struct Script {
         await play("called in the outage") { play in
             try await play.connect()
             try await play.arrange()
-            await play.line.cut()
+            try await play.cut()
             let running = try await play.start()
             try await play.letBegin(running)
             try await Self.cancel(running, play)
@@ -98,14 +103,14 @@ struct Script {
                 try await play.arrange()
                 let running = try await play.start()
                 try await play.untilWaiting(running)
-                await play.line.cut()
+                try await play.cut()
                 try await Self.cancel(running, play)
             }
         }
         if row.body != nil {
             await play("in its body") { play in
                 let running = try await Self.enterBody(play, .staysOnce)
-                await play.line.cut()
+                try await play.cut()
                 try await Self.cancel(running, play)
             }
         }
@@ -179,10 +184,10 @@ struct Script {
         switch body {
         case .losesHold:
             // As a process that stands still beyond its session, and whose body ends as soon as it runs again.
-            let running = try await enterBody(play, .staysOnceAndReturns)
+            let running = try await enterBody(play, .unruly(.returns))
             play.line.dropAnswers()
-            try await play.expire()
-            await play.skipTimeouts()
+            await play.expire()
+            try await play.skipTimeouts()
             play.stage.endWork.fire(())
             try await play.recover()
             try await play.expect(.fails(.holdLost), of: running)
@@ -225,7 +230,7 @@ struct Script {
         if !row.isOnHandle {
             await play("without a server") { play in
                 try await play.arrange()
-                await play.line.cut()
+                try await play.cut()
                 play.stage.state.withLock { $0.timeout = .zero }
                 try await play.expect(.fails(.connectionLoss), of: play.start())
             }

@@ -29,7 +29,7 @@ struct PublicCall: Hashable, Sendable {
     /// Those of the module `Recipes`.
     static func ofRecipes() throws -> [PublicCall] {
         var folder = URL(filePath: #filePath)
-        for _ in 0..<5 { folder.deleteLastPathComponent() }
+        for _ in 0..<4 { folder.deleteLastPathComponent() }
         folder.append(path: "Recipes")
         let files = try FileManager.default.subpathsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".swift") }
         return found(in: try files.sorted().map { try String(contentsOf: folder.appending(path: $0), encoding: .utf8) })

@@ -43,6 +43,9 @@ private func limit(_ stage: Stage) -> Int? { stage.isBlocked && stage !== stage.
 extension Subject where Value: AnyQueue {
     fileprivate var filled: Arrangement { { try await self($0).add("given") } }
 
+    /// The item of ``filled`` has left the queue.
+    private var emptied: WorkRecord { .shown { try await self($0).count() == 0 } }
+
     fileprivate var buried: Arrangement { { try await self($0).deadLetters.put(Array("dead".utf8)) } }
 
     /// A row of a call that puts the item "mine".
@@ -68,18 +71,27 @@ extension Subject where Value: AnyQueue {
             try await $0.receive(timeout: $1.timeout).finish()
         }
         row("tryReceive()", .attempt, given: filled) { queue, _ in try await required(queue.tryReceive()).finish() }
-        row("consume(pauses:onFailure:until:_:)", .wait, body: .runsAgain, given: filled, blocked: absent) { queue, s in
+        row(
+            "consume(pauses:onFailure:until:_:)", .wait, body: .runsAgain, records: emptied, given: filled,
+            blocked: absent
+        ) { queue, s in
             try await s.gracefully { end, work in
                 try await queue.consume(pauses: .init(), onFailure: nil, until: end) { _ in try await work() }
             }
         }
-        row("consume(concurrency:pauses:onFailure:_:)", .wait, body: .runsAgain, given: filled, blocked: absent) {
+        row(
+            "consume(concurrency:pauses:onFailure:_:)", .wait, body: .runsAgain, records: emptied, given: filled,
+            blocked: absent
+        ) {
             queue, s in
             try await s.untilWorked { work in
                 try await queue.consume(concurrency: 1, pauses: .init(), onFailure: nil) { _ in try await work() }
             }
         }
-        row("consume(concurrency:pauses:onFailure:until:_:)", .wait, body: .runsAgain, given: filled, blocked: absent) {
+        row(
+            "consume(concurrency:pauses:onFailure:until:_:)", .wait, body: .runsAgain, records: emptied, given: filled,
+            blocked: absent
+        ) {
             queue, s in
             try await s.gracefully { end, work in
                 try await queue.consume(concurrency: 1, pauses: .init(), onFailure: nil, until: end) { _ in

@@ -6,7 +6,8 @@ func addGroups(to table: Table) {
     let joined = rival { s in try await group(s).withMembership(as: s.name) { _ in try await s.work() } }
     let listed: Arrangement = { s in try await eventually { try await group(s).members().map(\.name) == [s.name] } }
     group.row(
-        "withMembership(as:payload:timeout:beatingEvery:_:)", .join, body: .goesOn(.succeeds), blocked: joined
+        "withMembership(as:payload:timeout:beatingEvery:_:)", .join, body: .goesOn(.succeeds), records: .nothing,
+        blocked: joined
     ) { group, s in
         try await group.withMembership(as: s.name, timeout: s.timeout) { _ in
             try await s.work()
@@ -47,8 +48,10 @@ func addGroups(to table: Table) {
     let working = rival { s in try await board(s).withWorker(s.freshName) { _ in try await s.work() } }
     let worked: Arrangement = { try await board($0).withWorker("peer") { _ in } }
     let finished: @Sendable (Stage) async throws -> Int = { try await board($0).summary().count(.finished) }
+    let reported = WorkRecord.shown { try await finished($0) > 0 }
     board.row(
-        "withWorker(_:total:text:timeout:_:)", .join, body: .goesOn(.succeeds), blocked: working, effect: finished
+        "withWorker(_:total:text:timeout:_:)", .join, body: .goesOn(.succeeds), records: reported, blocked: working,
+        effect: finished
     ) { board, s in try await board.withWorker(s.freshName, timeout: s.timeout) { _ in try await s.work() } }
     board.row("start(_:total:text:timeout:)", .join, blocked: working, effect: finished) {
         try await $0.start($1.freshName, timeout: $1.timeout).end()

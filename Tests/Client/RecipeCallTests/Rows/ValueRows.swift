@@ -1,4 +1,6 @@
+import ConclaveSystem
 import Recipes
+import Synchronization
 
 func addValues(to table: Table) {
     for form in [SequentialIDs.Form.sequentialNodes(), .blocks(of: 1)] {
@@ -97,15 +99,20 @@ private func addConfigurations(to table: Table) {
     plain.row("answers(to:from:timeout:)", .wait, given: acknowledged, blocked: published) {
         try await check($0.answers(to: revision($1), from: 1, timeout: $1.timeout).count == 1)
     }
-    plain.row("follow(as:until:_:)", .wait, body: .goesOn(.succeeds), given: published, blocked: absent) { it, s in
+    let answered = WorkRecord.shown { try await !plain($0).acknowledgements().isEmpty }
+    plain.row(
+        "follow(as:until:_:)", .wait, body: .goesOn(.succeeds), records: answered, given: published, blocked: absent
+    ) { it, s in
         try await s.gracefully { end, work in try await it.follow(as: s.name, until: end) { _ in try await work() } }
     }
-    plain.row("follow(as:_:)", .wait, body: .goesOn(.succeeds), given: published, blocked: absent) { it, s in
+    plain.row("follow(as:_:)", .wait, body: .goesOn(.succeeds), records: answered, given: published, blocked: absent) {
+        it, s in
         try await s.run {
             try await it.follow(as: s.name) { _ in try await s.work() }
         } until: {
             try await follow(plain(s.peer).updates) { _ in true }
             _ = try await plain(s.peer).answers(to: revision(s), from: 1)
+            if s.state.withLock(\.keepsRunning) { try await OneShot<Void>().wait() }
         }
     }
 }

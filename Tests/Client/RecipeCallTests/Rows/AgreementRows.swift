@@ -4,10 +4,11 @@ import Synchronization
 private struct Party: AgreementParticipant {
     /// The step that runs again after an interruption; an interrupted `prepare` aborts the change.
     var asked: @Sendable () async throws -> Void = {}
+    var committing: @Sendable () async throws -> Void = {}
 
     func canCommit(_ change: ProposedChange<String>) async throws { try await asked() }
     func prepare(_ change: ProposedChange<String>) async throws {}
-    func commit(_ change: ProposedChange<String>) async throws {}
+    func commit(_ change: ProposedChange<String>) async throws { try await committing() }
     func abort(_ change: ProposedChange<String>) async throws {}
 }
 
@@ -40,19 +41,30 @@ func addAgreements(to table: Table) {
     }
     agreement.row("status(of:)", .read, given: proposed) { try await check($0.status(of: $1.name) != nil) }
     agreement.row("unfinished()", .read, given: proposed) { try await check($0.unfinished() == [$1.name]) }
+    let voted = WorkRecord.shown { s in
+        try await [.preparing, .committed].contains(agreement(s).status(of: "change-0")?.phase)
+    }
     agreement.row(
-        "participate(as:_:concurrency:retries:until:)", .wait, body: .runsAgain,
+        "participate(as:_:concurrency:retries:until:)", .wait, body: .runsAgain, records: voted,
         given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }, blocked: absent
     ) { agreement, s in
         try await s.untilWorked { work in try await agreement.participate(as: s.name, Party(asked: work)) }
     }
     agreement.row(
-        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain,
+        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain, records: voted,
         given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }, blocked: absent
     ) { agreement, s in
         try await s.untilWorked { work in
             try await agreement.participate(as: s.name, Party(asked: work), identity: "me", timeLimit: .seconds(3_600))
         }
+    }
+    let committing = table.recipe("Agreement", "in its commit step") { try await agreement($0) }
+    committing.row(
+        "participate(as:_:concurrency:retries:until:)", .wait, body: .runsAgain,
+        records: .shown { try await agreement($0).unfinished().isEmpty },
+        given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }
+    ) { agreement, s in
+        try await s.untilWorked { work in try await agreement.participate(as: s.name, Party(committing: work)) }
     }
     let served: Arrangement = { s in
         s.start { try await agreement(s).participate(as: s.name, Party()) }

@@ -10,11 +10,12 @@ func addScheduling(to table: Table) {
     }
     let assigned = rival { s in try await partitioner(s).run { _ in try await s.work() } }
     for (subject, blocked) in [(partitioner, assigned), (named, nil)] {
-        subject.row("run(_:)", .wait, body: .runsAgain, isNamed: true, blocked: blocked) { partitioner, s in
+        subject.row("run(_:)", .wait, body: .runsAgain, records: .nothing, isNamed: true, blocked: blocked) {
+            partitioner, s in
             try await s.untilWorked { work in try await partitioner.run { _ in try await work() } }
         }
     }
-    partitioner.row("run(until:_:)", .wait, body: .runsAgain, blocked: assigned) { partitioner, s in
+    partitioner.row("run(until:_:)", .wait, body: .runsAgain, records: .nothing, blocked: assigned) { partitioner, s in
         try await s.gracefully { end, work in try await partitioner.run(until: end) { _ in try await work() } }
     }
     partitioner.row("assignment()", .read, given: assigned) { it, _ in try await check(it.assignment() != nil) }
@@ -52,11 +53,15 @@ private func addCommands(to table: Table) {
     channel.row("publish(_:timeout:) of String", .timedWrite, effect: commands) {
         try await $0.publish("mine", timeout: $1.timeout)
     }
+    let acknowledged = WorkRecord.shown { try await channel($0).statuses().contains { !$0.acknowledged.isEmpty } }
     let obeyed = rival { s in
         try await published(s)
         try await obey(s)
     }
-    channel.row("run(as:startingAt:timeout:_:)", .join, body: .runsAgain, given: published, blocked: obeyed) { it, s in
+    channel.row(
+        "run(as:startingAt:timeout:_:)", .join, body: .runsAgain, records: acknowledged, given: published,
+        blocked: obeyed
+    ) { it, s in
         try await s.untilWorked { work in
             try await it.run(as: s.name, startingAt: .oldest, timeout: s.timeout) { _ in
                 try await work()
@@ -64,7 +69,10 @@ private func addCommands(to table: Table) {
             }
         }
     }
-    channel.row("run(as:startingAt:timeout:until:_:)", .join, body: .runsAgain, given: published, blocked: obeyed) {
+    channel.row(
+        "run(as:startingAt:timeout:until:_:)", .join, body: .runsAgain, records: acknowledged, given: published,
+        blocked: obeyed
+    ) {
         it, s in
         try await s.gracefully { end, work in
             try await it.run(as: s.name, startingAt: .oldest, timeout: s.timeout, until: end) { _ in
@@ -99,10 +107,13 @@ private func addSchedules(to table: Table) {
         Schedule($0.client, at: $0.path, try Timetable(every: .milliseconds(200)))
     }
     let running = rival { s in try await schedule(s).run { _ in try await s.work() } }
-    schedule.row("run(_:)", .wait, body: .runsAgain, blocked: running) { schedule, s in
+    let succeeded = WorkRecord.shown {
+        try await schedule($0).status()?.runs.contains { $0.outcome == .succeeded } == true
+    }
+    schedule.row("run(_:)", .wait, body: .runsAgain, records: succeeded, blocked: running) { schedule, s in
         try await s.untilWorked { work in try await schedule.run { _ in try await work() } }
     }
-    schedule.row("run(until:_:)", .wait, body: .runsAgain, blocked: running) { schedule, s in
+    schedule.row("run(until:_:)", .wait, body: .runsAgain, records: succeeded, blocked: running) { schedule, s in
         try await s.gracefully { end, work in try await schedule.run(until: end) { _ in try await work() } }
     }
     schedule.row("status()", .read, given: running) { schedule, _ in try await check(schedule.status() != nil) }

@@ -1,12 +1,13 @@
 import Foundation
-import RecipesTesting
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("The table of public recipe calls", .live, .serialized)
+@Suite("The table of public recipe calls")
 struct CallTableTests {
     private static let calls = Result { try PublicCall.ofRecipes() }
     private static let cellsAtOnce = 32
+    private static let only = ProcessInfo.processInfo.environment["CALLS"] ?? "."
 
     /// Each row with its call.
     private static func entries() throws -> [(row: Row, call: PublicCall)] {
@@ -23,6 +24,7 @@ struct CallTableTests {
         #expect(Set(calls).count == calls.count, "overloads that the table cannot tell apart")
         for (row, call) in try Self.entries() where row.exemption == nil {
             #expect(call.takesBody == (row.body != nil), "\(row.title): what becomes of its body?")
+            #expect(call.takesBody == (row.record != nil), "\(row.title): what does it store after its body?")
             if call.hasTimeout, !row.isOnHandle {
                 #expect(row.conduct.outage.errors.isEmpty, "\(row.title) must wait for as long as it is asked to")
             }
@@ -43,21 +45,28 @@ struct CallTableTests {
     }
 
     @Test(
-        "Every public recipe call behaves in the given situation as its row in the call table specifies",
-        arguments: Situation.allCases)
-    func cells(situation: Situation) async throws {
-        let only = ProcessInfo.processInfo.environment["CALLS"] ?? "."
-        let rows = try Self.entries().filter { $0.row.reason(against: situation, $0.call) == nil }.map(\.row)
-            .filter { $0.title.contains(only) }
-        try await withTestEnsemble(servers: 1) { ensemble in
-            let venue = try await Venue(ensemble, closingRoot: situation == .closedRoot)
-            await withTaskGroup(of: Void.self) { group in
-                for (number, row) in rows.enumerated() {
-                    if number >= Self.cellsAtOnce { await group.next() }
-                    group.addTask {
-                        for deviation in await Script.deviations(of: row, situation, at: venue) {
-                            Issue.record("\(row.title) \(situation.rawValue), \(deviation)")
-                        }
+        "A public recipe call behaves in every situation as its row in the call table specifies", .virtualOnly,
+        arguments: Table.rows.filter { $0.exemption == nil && $0.title.contains(only) })
+    func cells(row: Row) async throws {
+        let call = try #require(try Self.calls.get().first { $0.name == row.name })
+        let situations = Situation.allCases.filter { row.reason(against: $0, call) == nil }
+        try await Venue.run { await Self.play(situations.filter { $0 != .closedRoot }.map { (row, $0) }, at: $0) }
+        try await Venue.run(closingRoot: true) { await Self.play([(row, .closedRoot)], at: $0) }
+    }
+
+    @Test("Every public recipe call ends when it is cancelled in an outage, also with real sockets and threads", .live)
+    func onSockets() async throws {
+        let rows = try Self.entries().map(\.row).filter { $0.exemption == nil && $0.title.contains(Self.only) }
+        try await Venue.run { await Self.play(rows.map { ($0, .cancelledInOutage) }, at: $0) }
+    }
+
+    private static func play(_ cells: [(row: Row, situation: Situation)], at venue: Venue) async {
+        await withTaskGroup(of: Void.self) { group in
+            for (number, cell) in cells.enumerated() {
+                if number >= cellsAtOnce { await group.next() }
+                group.addTask {
+                    for deviation in await Script.deviations(of: cell.row, cell.situation, at: venue) {
+                        Issue.record("\(cell.row.title) \(cell.situation.rawValue), \(deviation)")
                     }
                 }
             }

@@ -8,8 +8,10 @@ import Testing
 /// The plays that judge what a call says when something is wrong.
 extension Script {
     /// Shorter than the silence after which the client of a play gives up a connection, even if it is skipped thrice.
-    private static let timeout = Duration.seconds(12)
+    private static let timeout = Duration.milliseconds(1_500)
     private static let secret = "secret-4711"
+    private static let ownError = ZooKeeperError(
+        .badVersion, path: "/own", message: "the body's own request has failed")
 
     // MARK: Timeouts
 
@@ -21,7 +23,7 @@ extension Script {
                 try await play.arrange()
                 let running = try await Self.startWithTimeout(play)
                 try await play.untilWaiting(running)
-                await play.line.skip(Self.timeout)
+                try await play.skip(Self.timeout)
                 let error = try await Self.error(of: running, play)
                 guard play.row.conduct.busy.allows(.failure(error)) || error.code == .deadlineExceeded,
                     !error.isUnavailable, error.isOutcomeUnknown == play.row.conduct.mayBeCounted
@@ -31,14 +33,14 @@ extension Script {
         if !row.isOnHandle {
             await play("with a wrong port") { play in
                 try await play.arrange()
-                await play.line.cut()
+                try await play.cut()
                 try await Self.expectOutage(play)
             }
         }
         await play("with a killed server") { play in
             try await play.connect()
             try await play.arrange()
-            await play.line.cut()
+            try await play.cut()
             try await Self.expectOutage(play)
         }
         await play("with a frozen server") { play in
@@ -68,7 +70,7 @@ extension Script {
     /// Skips the timeout, and then the grace periods in which some calls wait for a last reply.
     private static func skipTimeout(of running: Running, _ play: Play) async throws {
         for _ in 0..<3 where running.result == nil {
-            await play.line.skip(timeout)
+            try await play.skip(timeout)
             _ = try await comesTrue(polls: 20) { running.result != nil }
         }
     }
@@ -88,17 +90,17 @@ extension Script {
     mutating func unansweredWrites() async {
         await interruptWrite("and the session expires") { play, _ in try await play.loseSession() }
         await interruptWrite("and the client is closed") { play, _ in
-            await play.line.cut()
+            try await play.cut()
             play.stage.start { [client = play.client] in await client.close() }
             try await eventually {
-                await play.line.skip(.seconds(1))
+                try await play.skip(.seconds(1))
                 return play.client.session.state.isOver
             }
         }
         await interruptWrite("and no server comes back") { play, running in
-            await play.line.cut()
-            _ = try await comesTrue(polls: 20) {
-                await play.skipTimeouts()
+            try await play.cut()
+            _ = try await comesTrue(polls: 3) {
+                try await play.skipTimeouts()
                 return running.result != nil
             }
             try await play.loseSession()
@@ -106,7 +108,7 @@ extension Script {
         await interruptWrite("and time passes") { play, running in
             try await Self.skipTimeout(of: running, play)
             running.task.cancel()
-            await play.line.cut()
+            try await play.cut()
         }
     }
 
@@ -131,14 +133,15 @@ extension Script {
     mutating func noServer() async {
         await play("for longer than the connect timeout") { play in
             try await play.arrange()
-            await play.line.cut()
+            try await play.cut()
             let running = try await play.start()
-            // Ten skips are shorter than the call's own timeout.
-            for _ in 0..<10 where running.result == nil && !play.hasWarned(of: "cut this line") {
-                _ = try await comesTrue(polls: 10) { running.result != nil || play.hasWarned(of: "cut this line") }
-                await play.skipTimeouts()
+            for _ in 0..<3 where running.result == nil && !play.hasWarned(of: play.line.connectString) {
+                _ = try await comesTrue(polls: 10) {
+                    running.result != nil || play.hasWarned(of: play.line.connectString)
+                }
+                try await play.skipTimeouts()
             }
-            if try await comesTrue({ running.result != nil || play.hasWarned(of: "cut this line") }) == false {
+            if try await comesTrue({ running.result != nil || play.hasWarned(of: play.line.connectString) }) == false {
                 throw Deviation("waits without a warning that names its path: \(play.traffic.warnings)")
             }
             switch running.result {
@@ -172,12 +175,23 @@ extension Script {
 
     mutating func throwingBody() async {
         await play("once", isCalm: true) { play in
-            play.stage.state.withLock { $0.work = .throwsOnce }
+            play.stage.state.withLock { $0.work = .throwsOnce(BodyFailure()) }
             try await play.connect()
             try await play.arrange()
             let (running, cause) = (try await play.start(), BodyFailure().description)
             guard try await comesTrue({ running.result?.text.contains(cause) == true || play.hasWarned(of: cause) })
             else { throw Deviation("has swallowed the error, and ended with \(running.result?.text ?? "nothing")") }
+        }
+        await play("an error of the client", isCalm: true) { play in
+            play.stage.state.withLock { $0.work = .throwsOnce(Self.ownError) }
+            try await play.connect()
+            try await play.arrange()
+            let running = try await play.start()
+            try await eventually { running.result != nil || play.hasWarned(of: Self.ownError.message) }
+            guard case .failure(let error)? = running.result else { return }
+            guard let error = error as? ZooKeeperError, error == Self.ownError, !error.isOutcomeUnknown else {
+                throw Deviation("has changed the body's error to \(error)")
+            }
         }
     }
 }

@@ -6,17 +6,18 @@ func addElections(to table: Table) {
             MasterElection($0.client, at: $0.path, order: order)
         }
         let led = rival { s in try await election(s).whileLeader { _ in try await s.work() } }
-        election.row("whileLeader(timeout:_:)", .wait, body: .losesHold, blocked: led) { election, s in
+        election.row("whileLeader(timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: led) {
+            election, s in
             try await election.whileLeader(timeout: s.timeout) { _ in try await s.work() }
         }
-        election.row("run(_:)", .wait, body: .runsAgain, blocked: led) { election, s in
+        election.row("run(_:)", .wait, body: .runsAgain, records: .nothing, blocked: led) { election, s in
             try await election.run { _ in
                 try await s.work()
                 return .stop
             }
             try Task.checkCancellation()
         }
-        election.row("run(until:_:)", .wait, body: .runsAgain, blocked: led) { election, s in
+        election.row("run(until:_:)", .wait, body: .runsAgain, records: .nothing, blocked: led) { election, s in
             try await s.gracefully { end, work in
                 try await election.run(until: end) { _ in
                     try await work()
@@ -40,16 +41,18 @@ func addElections(to table: Table) {
 
     let singleton = table.recipe("Singleton") { Singleton($0.client, at: $0.path) }
     let served = rival { s in try await singleton(s).run { _ in try await s.work() } }
-    singleton.row("run(_:)", .wait, body: .runsAgain, blocked: served) { singleton, s in
+    singleton.row("run(_:)", .wait, body: .runsAgain, records: .nothing, blocked: served) { singleton, s in
         try await singleton.run { _ in try await s.work() }
     }
-    singleton.row("run(until:_:)", .wait, body: .runsAgain, blocked: served) { singleton, s in
+    singleton.row("run(until:_:)", .wait, body: .runsAgain, records: .nothing, blocked: served) { singleton, s in
         try await s.gracefully { end, work in try await singleton.run(until: end) { _ in try await work() } }
     }
 
     let once = table.recipe("Once") { Once($0.client, at: $0.path) }
     let begun = rival { s in try await once(s).run { _ in try await s.work() } }
-    once.row("run(timeout:_:)", .wait, body: .losesHold, blocked: begun) { once, s in
+    once.row(
+        "run(timeout:_:)", .wait, body: .losesHold, records: .shown { try await once($0).isDone() }, blocked: begun
+    ) { once, s in
         try await once.run(timeout: s.timeout) { _ in try await s.work() }
     }
     once.row("isDone()", .read, given: { try await once($0).run { _ in } }) { once, _ in try await check(once.isDone())

@@ -36,7 +36,8 @@ func addBarriers(to table: Table) {
     let accompanied: Arrangement = { s in if s.isBlocked { s.start { try await double(s).together {} } } }
     let entered = rival { s in try await double(s).together { try await s.work() } }
     double.row(
-        "together(timeout:_:)", .arrival, body: .goesOn(.fails(.sessionExpired)), given: accompanied, blocked: absent
+        "together(timeout:_:)", .arrival, body: .goesOn(.fails(.sessionExpired)), records: .nothing, given: accompanied,
+        blocked: absent
     ) { double, s in try await double.together(timeout: s.timeout) { try await s.work() } }
     double.row("enter(timeout:)", .arrival, given: accompanied, blocked: absent) {
         try await $0.enter(timeout: $1.timeout).leave()

@@ -2,14 +2,14 @@ import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
 import Recipes
-import RecipesTesting
 import Synchronization
 import TestLanes
 
 /// One call of one row on a new `EnsembleClient`: the steps from which ``Script`` makes the situations.
 final class Play {
-    private static let sessionTimeout = Duration.seconds(60)
-    private static let connectTimeout = Duration.seconds(90)
+    /// In real time, a session must also outlast a busy machine.
+    static var sessionTimeout: Duration { .seconds(TestClock.isVirtual ? 10 : 60) }
+    private static var connectTimeout: Duration { sessionTimeout + .seconds(2) }
 
     let row: Row
     let stage: Stage
@@ -26,13 +26,12 @@ final class Play {
 
     init(_ row: Row, at venue: Venue, name: String, isBlocked: Bool, isCalm: Bool) async throws {
         (self.row, self.venue, isInTheWay) = (row, venue, isBlocked)
-        let line = try Line()
-        self.line = line
+        line = try Line(to: venue.server)
         traffic = Traffic(on: line)
         var options = ZooKeeperClient.Options(sessionTimeout: Self.sessionTimeout)
         options.connectTimeout = Self.connectTimeout
         options.instruments = traffic
-        client = try EnsembleClient(connectingTo: venue.ensemble.connectString, options: options) { line.runtime() }
+        client = try EnsembleClient(connectingTo: line.connectString, options: options)
         let path = try await venue.newPath()
         let peer = Stage(venue.peer, path: path, name: name, isBlocked: isBlocked, isCalm: isCalm, peer: nil)
         stage = Stage(client, path: path, name: name, isBlocked: isBlocked, isCalm: isCalm, peer: peer)
@@ -46,8 +45,10 @@ final class Play {
             }
             for task in tasks { task.cancel() }
         }
-        await line.heal()
+        stage.endWork.fire(())
+        line.heal()
         await client.close()
+        line.close()
     }
 
     // MARK: Arranging
@@ -72,11 +73,14 @@ final class Play {
     }
 
     /// Makes the call, and before it the object if there is none yet.
-    func start() async throws -> Running {
+    ///
+    /// - Parameter signal: stands for SIGTERM. If it is given, the call runs as under `stopsOnSignal: true`.
+    func start(stoppingOn signal: OneShot<Void>? = nil) async throws -> Running {
         requestsBefore = traffic.begun
         let call = if let call { call } else { try await row.make(stage) }
         self.call = call
-        return stage.start(call)
+        guard let signal else { return stage.start(call) }
+        return stage.start { try await runUntilStopped(by: signal) { try await call() } }
     }
 
     /// Makes the call once more on the same object, with nothing in its way.
@@ -91,33 +95,42 @@ final class Play {
 
     // MARK: Faults
 
+    /// Lets time pass, which takes no real time on the virtual clock.
+    func skip(_ duration: Duration) async throws { try await venue.peer.runtime.sleep(for: duration) }
+
     /// Skips more than the session timeout and `connectTimeout`, while the line is cut.
-    func skipTimeouts() async { await line.skip(Self.connectTimeout + .seconds(10)) }
+    func skipTimeouts() async throws { try await skip(Self.connectTimeout + .seconds(2)) }
+
+    /// Cuts the line, and returns when the client has noticed that.
+    func cut() async throws {
+        line.cut()
+        try await eventually { client.latest?.state != .connected && client.latest?.state != .reconnected }
+    }
 
     /// Lets the client find out that no server gives it a session.
     func failToConnect() async throws {
         let session = client.session
         try await eventually {
-            await skipTimeouts()
+            try await skipTimeouts()
             return session.state.isOver
         }
     }
 
     /// Ends the first session at the server.
-    func expire() async throws {
-        if let first { try await venue.ensemble.expire(first) }
+    func expire() async {
+        if let first { _ = await venue.server.expire(first.sessionID) }
     }
 
     /// Heals the line, and returns when the client knows that its first session is over.
     func recover() async throws {
-        await line.heal()
+        line.heal()
         try await eventually { first?.state.isOver ?? true }
         stage.recovered.fire(())
     }
 
     func loseSession() async throws {
-        await line.cut()
-        try await expire()
+        try await cut()
+        await expire()
         try await recover()
     }
 
@@ -141,6 +154,12 @@ final class Play {
     /// Whether a recipe has reported a warning that names the path and has this text.
     func hasWarned(of cause: String) -> Bool {
         traffic.warnings.contains { $0.contains(stage.path) && $0.contains(cause) }
+    }
+
+    /// Whether the servers say that the body's work is done.
+    func isWorkRecorded() async throws -> Bool {
+        guard case .shown(let isDone) = row.record else { return false }
+        return try await isDone(stage.peer)
     }
 
     var requests: Int { traffic.begun - requestsBefore }

@@ -1,10 +1,10 @@
 import ConclaveClient
 import Recipes
-import RecipesTesting
 import TestLanes
 import Testing
+import VirtualTime
 
-@Suite("Warnings of recipes without instruments", .live)
+@Suite("Warnings of recipes without instruments", .virtualOnly)
 struct DefaultWarningTests {
     private struct Job: Codable, QueueItem { var order: Int }
     private struct NewerJob: Codable, QueueItem { var customer = "secret-4711" }
@@ -12,13 +12,10 @@ struct DefaultWarningTests {
     /// Runs a test with a client that has no instruments, the lines that it prints, and a second client.
     private func withClient(_ test: (EnsembleClient, Heard<String>, ZooKeeperClient) async throws -> Void) async throws
     {
-        try await withTestEnsemble(servers: 1) { servers in
-            let lines = Heard<String>()
-            let line = try Line(warningLog: WarningLog { lines.put($0) })
-            let client = try EnsembleClient(connectingTo: servers.connectString, options: .init()) { line.runtime() }
-            try await test(client, lines, try await servers.connect(options: .patient))
-            await client.close()
-        }
+        let lines = Heard<String>()
+        VirtualWorld.printWarnings(to: WarningLog { lines.put($0) })
+        let peer = try await ZooKeeperClient.connect(to: LiveServer.servers, options: .init(instruments: .silent))
+        try await withEnsembleClient(connectingTo: LiveServer.servers) { try await test($0, lines, peer) }
     }
 
     @Test("A lock on a client without instruments prints nothing until its hold is lost, and then prints a warning")

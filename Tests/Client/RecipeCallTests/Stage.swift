@@ -2,6 +2,7 @@ import ConclaveCore
 import ConclaveSystem
 import Recipes
 import Synchronization
+import TestLanes
 
 /// What a row sees of a play: a client, a path of its own, and the arguments that the situation asks for.
 ///
@@ -15,16 +16,32 @@ final class Stage: Sendable {
         case returns
         /// The first time it waits for ``endWork`` and throws if it is cancelled.
         case staysOnce
-        /// The same, but it returns if it is cancelled.
-        case staysOnceAndReturns
         case stays
-        /// The first time it throws a ``BodyFailure``.
-        case throwsOnce
+        /// The first time it waits for ``endWork`` in this way. Later it waits until it is cancelled, and throws.
+        case unruly(Habit)
+        /// The first time it throws this error.
+        case throwsOnce(any Error)
+    }
+
+    /// How ordinary Swift reacts to a cancellation.
+    enum Habit: Sendable {
+        /// It returns, as a loop over a stream does.
+        case returns
+        /// It goes on, as a loop with `try?` does.
+        case ignores
+        /// It throws an error that is no cancellation, as a database driver may.
+        case throwsAnother
+        /// It awaits an unstructured task, which the cancellation does not reach.
+        case worksInTask
+
+        var outlastsCancellation: Bool { self == .ignores || self == .worksInTask }
     }
 
     struct State {
         var timeout = Stage.patience
         var work = Work.returns
+        /// Whether ``untilWorked(_:)`` leaves its call running.
+        var keepsRunning = false
         /// How many calls were made before this one.
         var round = 0
         var hasReadTimeout = false
@@ -77,13 +94,25 @@ final class Stage: Sendable {
             state.entries += 1
             return (state.work, state.entries == 1)
         }
-        if work == .throwsOnce, isFirst { throw BodyFailure() }
-        guard work == .stays || work != .returns && isFirst else { return }
-        do {
-            try await endWork.wait()
-        } catch {
+        try await withTaskCancellationHandler {
+            switch work {
+            case .returns: break
+            case .staysOnce: if isFirst { try await endWork.wait() }
+            case .stays: try await endWork.wait()
+            case .throwsOnce(let error): if isFirst { throw error }
+            case .unruly(let habit): if isFirst { try await stay(habit) } else { try await OneShot<Void>().wait() }
+            }
+        } onCancel: {
             state.withLock { $0.wasWorkCancelled = true }
-            if work != .staysOnceAndReturns { throw error }
+        }
+    }
+
+    private func stay(_ habit: Habit) async throws {
+        switch habit {
+        case .returns: try? await endWork.wait()
+        case .ignores: await endWork.outcome()
+        case .throwsAnother: do { try await endWork.wait() } catch { throw BodyFailure() }
+        case .worksInTask: try await startTask { [endWork] in try await endWork.wait() }.value
         }
     }
 
@@ -95,7 +124,7 @@ final class Stage: Sendable {
         try await run {
             try await call {
                 try await self.work()
-                done.fire(())
+                if !self.state.withLock(\.keepsRunning) { done.fire(()) }
             }
         } until: {
             try await done.wait()
@@ -111,7 +140,7 @@ final class Stage: Sendable {
         let done = OneShot<Void>()
         try await call({ try await done.wait() }) {
             try await self.work()
-            done.fire(())
+            if !Task.isCancelled { done.fire(()) }
         }
         try Task.checkCancellation()
         try check(done.value != nil)
@@ -144,7 +173,7 @@ final class Stage: Sendable {
     /// Starts a call and returns when it is in its ``work()``, where it stays until the way is to be free. Only the
     /// first occupation of a stage counts.
     func occupy(_ call: @escaping Arrangement) async throws {
-        guard state.withLock({ exchange(&$0.work, with: .stays) }) != .stays else { return }
+        if case .stays = state.withLock({ exchange(&$0.work, with: .stays) }) { return }
         let running = start { try await call(self) }
         try await eventually { running.result != nil || state.withLock(\.entries) > 0 }
         try running.result?.get()
@@ -165,7 +194,7 @@ struct Running: Sendable {
     private let end = OneShot<Result<Void, any Error>>()
 
     init(_ call: @escaping @Sendable () async throws -> Void) {
-        task = Task { [end] in
+        task = startTask { [end] in
             do {
                 end.fire(.success(try await call()))
             } catch {

@@ -26,7 +26,7 @@ SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/
 #: One build makes all of these, which keeps the processors busier than a build for each.
 RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"
                     "recipe-load,SweepTests")
-VIRTUAL_TESTS = "--filter '^(RecipesTests|ConclaveClientTests)'"
+VIRTUAL_TESTS = "--filter '^(RecipesTests|RecipeCallTests|ConclaveClientTests)'"
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {

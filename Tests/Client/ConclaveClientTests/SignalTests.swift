@@ -84,6 +84,62 @@ struct SignalTests {
         }
     }
 
+    /// Waits until the process handles SIGTERM itself, or until it no longer does.
+    private static func untilHandled(_ isHandled: Bool = true) async throws {
+        try await until {
+            var action = sigaction()
+            sigaction(SIGTERM, nil, &action)
+            return (action.sa_flags & Int32(truncatingIfNeeded: SA_SIGINFO) != 0) == isHandled
+        }
+    }
+
+    @Test("One signal ends all present and later waits for a shutdown, and the signals stay handled after it")
+    func waiting() async {
+        await #expect(processExitsWith: .success) {
+            async let first: Void = waitForShutdownSignal()
+            async let second: Void = waitForShutdownSignal()
+            try await Self.untilHandled()
+            kill(getpid(), SIGINT)
+            _ = try await (first, second)
+            try await waitForShutdownSignal()
+            try await Self.untilHandled()
+        }
+    }
+
+    @Test("A repeated SIGTERM kills a process whose work is still finishing after the wait for a shutdown")
+    func secondSignal() async {
+        await #expect(processExitsWith: .signal(SIGTERM)) {
+            async let wait: Void = waitForShutdownSignal()
+            try await Self.untilHandled()
+            kill(getpid(), SIGTERM)
+            try await wait
+            try await until { kill(getpid(), SIGTERM) != 0 }
+        }
+    }
+
+    @Test("A cancelled wait for a shutdown throws, and restores the handlers of the signals")
+    func cancelledWait() async {
+        await #expect(processExitsWith: .success) {
+            let wait = Task { try await waitForShutdownSignal() }
+            try await Self.untilHandled()
+            wait.cancel()
+            await #expect(throws: CancellationError.self) { try await wait.value }
+            try await Self.untilHandled(false)
+        }
+    }
+
+    @Test("Inside stopsOnSignal, a signal ends the wait for a shutdown and also cancels the body")
+    func besideStopsOnSignal() async {
+        await #expect(processExitsWith: .success) {
+            try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in
+                let wait = Task { try await waitForShutdownSignal() }
+                kill(getpid(), SIGTERM)
+                try await wait.value
+                try await until { Task.isCancelled }
+            }
+        }
+    }
+
     @Test("A repeated SIGTERM kills a service that ignores its cancellation")
     func repeated() async {
         await #expect(processExitsWith: .signal(SIGTERM)) {

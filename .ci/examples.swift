@@ -7,6 +7,9 @@ struct Store: Sendable {
     func reserve(_ pieces: Int, for id: String) async throws {}
     func ship(_ id: String) async throws {}
     func release(_ id: String) async throws {}
+    func dueCharges() async throws -> [(Int, String)] { [] }
+    func markQueued(_ customer: Int, _ month: String, fencingToken: FencingToken) async throws {}
+    func chargeOnce(_ customer: Int, _ month: String) async throws {}
 }
 struct Database: Sendable {
     func execute(_ statement: String, _ values: [String: Int64]) async throws -> Int { 1 }

@@ -150,6 +150,8 @@ STAGES = [
     Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
         "sync; Benchmarks/stopped-leader",
         "Benchmarks/stopped-leader --kill -n 2",
+        "Benchmarks/stopped-leader --outage 20 -n 2",
+        "Benchmarks/stopped-leader --outage 60 -n 1",
     ], needs=["release"]),
     Stage("embedded", "deep", "replicas that embed their ensemble fail over safely, and the page's procedures work", [
         "command -v ip || { apt-get -qq update && apt-get -qq install --no-install-recommends iproute2; }",

@@ -168,7 +168,11 @@ public struct CommandChannel: Sendable {
         as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
-        try await run(as: name, startingAt: start, timeout: timeout, GracefulShutdown(), handler)
+        try await RepeatedBody.track { runs in
+            try await run(as: name, startingAt: start, timeout: timeout, GracefulShutdown()) { command in
+                try await runs.run { try await handler(command) }
+            }
+        }
     }
 
     /// Executes the commands one by one until `end` returns. A command in progress is then finished and acknowledged,
@@ -178,23 +182,16 @@ public struct CommandChannel: Sendable {
         until end: @escaping @Sendable () async throws -> Void,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
-        try await GracefulShutdown.run(at: end) {
-            try await run(as: name, startingAt: start, timeout: timeout, $0, handler)
-        }
-    }
-
-    private func run(
-        as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulShutdown,
-        _ handler: (Command) async throws -> CommandOutcome
-    ) async throws {
         try await RepeatedBody.track { runs in
-            try await followInEachSession(as: name, startingAt: start, timeout: timeout, grace) { command in
-                try await runs.run { try await handler(command) }
+            try await GracefulShutdown.run(at: end) { grace in
+                try await run(as: name, startingAt: start, timeout: timeout, grace) { command in
+                    try await runs.run { try await handler(command) }
+                }
             }
         }
     }
 
-    private func followInEachSession(
+    private func run(
         as name: String, startingAt start: Start, timeout: Duration?, _ grace: GracefulShutdown,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {

@@ -48,7 +48,11 @@ extension SharedConfiguration {
     public func follow(
         as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
-        try await follow(as: subscriber, GracefulShutdown(), apply)
+        try await RepeatedBody.track { runs throws(ZooKeeperError) in
+            try await follow(as: subscriber, GracefulShutdown()) { revision in
+                try await runs.run { try await apply(revision) }
+            }
+        }
     }
 
     /// Applies and acknowledges each new revision until `end` returns. A revision in progress is then finished, and
@@ -57,8 +61,10 @@ extension SharedConfiguration {
         as subscriber: String, until end: @escaping @Sendable () async throws -> Void,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws {
-        try await GracefulShutdown.run(at: end) { grace in
-            try await follow(as: subscriber, grace) { try await apply($0) }
+        try await RepeatedBody.track { runs in
+            try await GracefulShutdown.run(at: end) { grace in
+                try await follow(as: subscriber, grace) { revision in try await runs.run { try await apply(revision) } }
+            }
         }
     }
 
@@ -66,16 +72,6 @@ extension SharedConfiguration {
         as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
         try check(subscriber)
-        try await RepeatedBody.track { runs throws(ZooKeeperError) in
-            try await answerUpdates(as: subscriber, grace) { revision in
-                try await runs.run { try await apply(revision) }
-            }
-        }
-    }
-
-    private func answerUpdates(
-        as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
-    ) async throws(ZooKeeperError) {
         var steps = updates.makeAsyncIterator()
         var answer: ConfigurationAcknowledgement?
         while let step = try await steps.step() {

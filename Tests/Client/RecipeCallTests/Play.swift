@@ -4,6 +4,7 @@ import ConclaveSystem
 import Recipes
 import Synchronization
 import TestLanes
+import VirtualTime
 
 /// One call of one row on a new `EnsembleClient`: the steps from which ``Script`` makes the situations.
 final class Play {

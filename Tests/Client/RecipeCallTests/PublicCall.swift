@@ -46,9 +46,10 @@ struct PublicCall: Hashable, Sendable {
         var calls: [PublicCall] = []
         var returned: Set<String> = []
         for member in declarations where member.isPublic && !member.isType && !iterators.contains(member.owner) {
-            let sequence = sequences.first { [member.result, member.owner + "." + member.result].contains($0) }
+            let result = member.result
+            let sequence = sequences.first(where: [result, member.owner + "." + result].contains)
             if let sequence { returned.insert(sequence) }
-            let isStream = member.result.contains("Async") && !member.result.hasSuffix("Iterator")
+            let isStream = result.contains("Async") && !result.hasSuffix("Iterator")
             guard sequence != nil || member.isAsync || isStream else { continue }
             calls.append(PublicCall(name: member.fullName, parameters: member.parameters))
         }

@@ -10,6 +10,7 @@ extension Script {
     /// Shorter than the silence after which the client of a play gives up a connection, even if it is skipped thrice.
     private static let timeout = Duration.milliseconds(1_500)
     private static let secret = "secret-4711"
+    private static let noSession = "(\(ZooKeeperError.Code.unreachable))"
     private static let ownError = ZooKeeperError(
         .badVersion, path: "/own", message: "the body's own request has failed")
 
@@ -135,13 +136,13 @@ extension Script {
             try await play.arrange()
             try await play.cut()
             let running = try await play.start()
-            for _ in 0..<3 where running.result == nil && !play.hasWarned(of: play.line.connectString) {
+            for _ in 0..<3 where running.result == nil && !play.hasWarned(of: Self.noSession) {
                 _ = try await comesTrue(polls: 10) {
-                    running.result != nil || play.hasWarned(of: play.line.connectString)
+                    running.result != nil || play.hasWarned(of: Self.noSession)
                 }
                 try await play.skipTimeouts()
             }
-            if try await comesTrue({ running.result != nil || play.hasWarned(of: play.line.connectString) }) == false {
+            if try await comesTrue({ running.result != nil || play.hasWarned(of: Self.noSession) }) == false {
                 throw Deviation("waits without a warning that names its path: \(play.traffic.warnings)")
             }
             switch running.result {

@@ -3,6 +3,7 @@ import ConclaveSystem
 import Recipes
 import Synchronization
 import TestLanes
+import Testing
 
 /// What a row sees of a play: a client, a path of its own, and the arguments that the situation asks for.
 ///
@@ -17,7 +18,7 @@ final class Stage: Sendable {
         /// The first time it waits for ``endWork`` and throws if it is cancelled.
         case staysOnce
         case stays
-        /// The first time it waits for ``endWork`` in this way. Later it waits until it is cancelled, and throws.
+        /// The first time it waits for ``endWork`` in this way. With `keepsRunning`, no later run finishes.
         case unruly(Habit)
         /// The first time it throws this error.
         case throwsOnce(any Error)
@@ -100,7 +101,8 @@ final class Stage: Sendable {
             case .staysOnce: if isFirst { try await endWork.wait() }
             case .stays: try await endWork.wait()
             case .throwsOnce(let error): if isFirst { throw error }
-            case .unruly(let habit): if isFirst { try await stay(habit) } else { try await OneShot<Void>().wait() }
+            case .unruly(let habit) where isFirst: try await stay(habit)
+            case .unruly: if state.withLock(\.keepsRunning) { try await OneShot<Void>().wait() }
             }
         } onCancel: {
             state.withLock { $0.wasWorkCancelled = true }

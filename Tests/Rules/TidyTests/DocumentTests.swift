@@ -59,6 +59,6 @@ import Testing
             SourceTree.project.get().files.first { $0.path == "Sources/Base/ConclaveCore/Release.swift" })
         let version = try #require(release.lines.joined(separator: "\n").firstMatch(of: /version = "([^"]+)"/)).1
         let changes = try #require(pages["CHANGELOG.md"])
-        #expect(try #require(changes.firstMatch(of: /\n## (\S+)/)).1 == version)
+        #expect(try #require(changes.firstMatch(of: /\n## (\d\S*)/)).1 == version)
     }
 }

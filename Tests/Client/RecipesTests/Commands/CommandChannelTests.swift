@@ -97,8 +97,10 @@ struct CommandChannelTests {
         }
     }
 
-    @Test("A command interrupted by a session expiry is redelivered as repeated, and acknowledged despite cancellation")
-    func repeated() async throws {
+    @Test(
+        "An interrupted command is repeated, and a cancelled handler acknowledges it only if its result is explicit",
+        arguments: [true, false])
+    func repeated(isExplicit: Bool) async throws {
         try await Live.run { live in
             let console = CommandChannel(try await live.connect(), at: live.path)
             try await console.publish("x")
@@ -119,9 +121,10 @@ struct CommandChannelTests {
             await poked
             await #expect(throws: ZooKeeperError.self) { try await dying.value }
             let task = OneShot<Task<Void, any Error>>()
-            let next = try await live.connect()
-            let last = startTask {
-                try await CommandChannel(next, at: live.path).run(as: "a") { command in
+            var next = CommandChannel(try await live.connect(), at: live.path)
+            next.trustsCancelledHandler = isExplicit
+            let last = startTask { [next] in
+                try await next.run(as: "a") { command in
                     #expect(command.isRepeated && command.text == "x")
                     try await task.wait().cancel()
                     return CommandOutcome("in the end")
@@ -130,7 +133,7 @@ struct CommandChannelTests {
             task.fire(last)
             _ = await last.result
             let status = try #require(try await console.status(of: 0))
-            #expect(status.isComplete && status.acknowledged.first?.result?.text == "in the end")
+            #expect(status.acknowledged.map(\.result?.text) == (isExplicit ? ["in the end"] : []))
         }
     }
 

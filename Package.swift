@@ -410,8 +410,12 @@ if let names = Context.environment["CONCLAVE_BUILD_ONLY"], !names.isEmpty {
 } else {
     // These tests need an optimised build, so only `.ci/test SweepTests` and the stage `sweeps` run them.
     package.targets.removeAll { $0.name == "SweepTests" }
-    // A clean build is faster if it compiles each test target as a whole. `.ci/test` compiles file by file instead, so
-    // that it stays incremental. Without `-num-threads`, the compiler omits the object files that SwiftPM expects.
+}
+
+// A clean build is faster if it compiles each test target as a whole, so `.ci/run` asks for that. It cannot be the
+// default, because Swift Build, which is Xcode's engine, then misses the dependency files that it expects. Without
+// `-num-threads`, the compiler omits the object files that SwiftPM expects.
+if Context.environment["CONCLAVE_WHOLE_MODULE_TESTS"] == "1" {
     let wholeModule = [
         "-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode", "-no-emit-module-separately-wmo",
     ]

@@ -45,6 +45,7 @@ public final class ZooKeeperServer: Sendable {
     }
 
     /// Starts a server on a free port of loopback, with its data in a temporary directory that ``stop()`` removes.
+    /// That data is never flushed to the drive.
     public static func startTemporary() async throws(ZooKeeperError) -> ZooKeeperServer {
         let directory: TemporaryDirectory
         do throws(SystemError) {

@@ -15,8 +15,8 @@ package struct FileDisk: Disk, Sendable {
     /// Skips a preallocation that would fail or take more than a quarter of the free space, because snapshots need
     /// that space too. Writes then use what is left, and fail when nothing is.
     package let reservesOnlyWithRoom: Bool
-    /// Whether the files need not survive a restart of the machine. On Darwin, a sync then does not flush the drive's
-    /// cache, which is much faster. On other systems this has no effect.
+    /// Whether the files need not survive a restart of the machine. A sync then does nothing, because all
+    /// processes see a write at once, and flushing a drive can take tens of milliseconds.
     package let isTemporary: Bool
     /// Whether a requested directory is created with mode 0700. Missing parent directories still get mode 0755.
     package let createsPrivateFolders: Bool
@@ -171,6 +171,7 @@ package struct FileDisk: Disk, Sendable {
         #if canImport(Darwin)
         try flush(file)
         #else
+        guard !isTemporary else { return }
         // Retrying after EINTR is safe, because the interrupted call has not consumed a write error. Every other error
         // is final.
         while fdatasync(file.descriptor.rawValue) != 0 {
@@ -236,8 +237,9 @@ package struct FileDisk: Disk, Sendable {
 
     /// Brings data and metadata of a file or a folder to stable storage.
     private func flush(_ file: File) throws(DiskError) {
+        guard !isTemporary else { return }
         #if canImport(Darwin)
-        while !isTemporary {
+        while true {
             if fcntl(file.descriptor.rawValue, F_FULLFSYNC) == 0 { return }
             // Network file systems do not support F_FULLFSYNC, so fall back to fsync.
             if errno == ENOTSUP || errno == EINVAL || errno == ENOTTY { break }

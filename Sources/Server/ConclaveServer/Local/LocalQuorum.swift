@@ -44,7 +44,7 @@ public final class LocalQuorum: Sendable {
     ///   - observers: the number of servers that follow without a vote.
     ///   - modes: the optional features to enable.
     ///   - dataDirectory: a directory in which server N keeps its data in the subfolder `N`. With `nil`, a temporary
-    ///     directory is used, which ``stop()`` removes.
+    ///     directory is used, which ``stop()`` removes. Its files are never flushed to the drive.
     ///   - configure: adjusts each server's configuration. The ports, address and membership are overwritten
     ///     afterwards. All servers can share one ``ServerConfiguration/onEvent``, because each event names its server.
     /// - Throws: `.badArguments` for an invalid number of servers, `.cancelled`, or an error of
@@ -108,6 +108,9 @@ public final class LocalQuorum: Sendable {
         self.configure = configure
         self.temporary = temporary
     }
+
+    /// The directory of the servers' data, if the quorum has made it itself.
+    package var temporaryDirectory: String? { temporary?.path }
 
     // MARK: Members and roles
 

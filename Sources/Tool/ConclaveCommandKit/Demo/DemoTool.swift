@@ -1,5 +1,6 @@
 import ConclaveArguments
 import ConclaveCore
+import ConclaveServer
 
 /// `conclave demo`: three servers, clients and the recipes at work, in one process.
 package enum DemoTool: ToolCommand {
@@ -22,8 +23,8 @@ package enum DemoTool: ToolCommand {
         let world = try await DemoWorld.start()
         story.line(
             story.bold("Conclave")
-                + ": three servers and their clients in this process; elections, sockets, sessions and disk are real")
-        story.line(story.dim("servers on \(world.address), data in \(world.dataDirectory)"))
+                + ": three servers and their clients in this process; elections, sockets, sessions and files are real")
+        story.line(story.dim("servers on \(world.address), data in \(world.quorum.temporaryDirectory ?? "")"))
         do {
             try await tell(world, story)
         } catch {

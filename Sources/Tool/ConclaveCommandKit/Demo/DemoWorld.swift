@@ -1,32 +1,18 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveServer
-import ConclaveSystem
 import Synchronization
 
 /// The servers of the demonstration and the clients that are connected to them.
 final class DemoWorld: Sendable {
     let quorum: LocalQuorum
-    private let directory: TemporaryDirectory
     private let clients = Mutex<[ZooKeeperClient]>([])
 
-    private init(_ quorum: LocalQuorum, _ directory: TemporaryDirectory) {
-        self.quorum = quorum
-        self.directory = directory
-    }
+    private init(_ quorum: LocalQuorum) { self.quorum = quorum }
 
-    static func start() async throws -> DemoWorld {
-        let directory = try TemporaryDirectory(prefix: "conclave-demo")
-        do {
-            return DemoWorld(try await LocalQuorum.start(servers: 3, dataDirectory: directory.path), directory)
-        } catch {
-            directory.remove()
-            throw error
-        }
-    }
+    static func start() async throws -> DemoWorld { DemoWorld(try await LocalQuorum.start(servers: 3)) }
 
     var address: String { quorum.connectString }
-    var dataDirectory: String { directory.path }
 
     /// Opens a new session, on `server` or by default on any server of the ensemble.
     func connect(to server: ServerID? = nil) async throws(ZooKeeperError) -> ZooKeeperClient {
@@ -64,7 +50,6 @@ final class DemoWorld: Sendable {
     func end() async {
         await closeClients()
         await quorum.stop()
-        directory.remove()
     }
 
     /// Runs `body`, and throws if it takes longer than `limit`.

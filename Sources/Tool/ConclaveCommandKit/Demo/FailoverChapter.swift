@@ -49,13 +49,13 @@ struct FailoverChapter: Sendable {
             try await world.connect(), try await world.connect(), try await world.connect()
         )
         try await writer.create(path, Array("0".utf8))
-        let grant = try await DistributedLock(holder, at: lockPath, identity: "ines").acquire(timeout: .seconds(10))
+        let grant = try await DistributedLock(holder, at: lockPath, identity: "ines").acquire()
         story.tell("ines", "has the lock, token \(grant.token)")
         let log = Log()
         let next = try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await write(with: writer, log) }
             let next = Task {
-                try await DistributedLock(waiter, at: lockPath, identity: "jon").acquire(timeout: .seconds(10))
+                try await DistributedLock(waiter, at: lockPath, identity: "jon").acquire()
             }
             defer { log.finish() }
             var arrivals = log.arrivals.makeAsyncIterator()

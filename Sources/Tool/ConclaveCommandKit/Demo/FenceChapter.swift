@@ -23,11 +23,11 @@ struct FenceChapter: Sendable {
         let ledger = Ledger()
         let (emil, fatou) = (try await world.connect(), try await world.connect())
         try await emil.ensurePath(notePath)
-        let old = try await DistributedLock(emil, at: lockPath, identity: "emil").acquire(timeout: .seconds(10))
+        let old = try await DistributedLock(emil, at: lockPath, identity: "emil").acquire()
         try await ledger.write("emil", token: old.token)
         story.tell("emil", "has the lock, token \(old.token), writes to the ledger, then falls asleep")
         let next = Task {
-            try await DistributedLock(fatou, at: lockPath, identity: "fatou").acquire(timeout: .seconds(10))
+            try await DistributedLock(fatou, at: lockPath, identity: "fatou").acquire()
         }
         story.tell("fatou", "waits for the lock")
         try await Task.sleep(for: .milliseconds(250))

@@ -58,7 +58,7 @@ struct LockChapter: Sendable {
                 group.addTask {
                     let lock = DistributedLock(client, at: lockPath, identity: worker)
                     for _ in 0..<rounds {
-                        try await lock.withLock(timeout: .seconds(10)) { grant in
+                        try await lock.withLock { grant in
                             observer.entered(grant, worker)
                             let number = try await count(client, grant)
                             guard observer.left() <= printedGrants else { return }

@@ -2,6 +2,12 @@ import Foundation
 
 /// Sends four-letter words to a local server.
 enum AdminWord {
+    /// Returns one whole number from the answer to `mntr`, or `nil` if the server does not tell it.
+    static func metric(_ name: String, port: UInt16) -> Int? {
+        let line = ask("mntr", port: port)?.split(separator: "\n").first { $0.hasPrefix(name + "\t") }
+        return line.flatMap { Int($0.dropFirst(name.count + 1)) }
+    }
+
     /// Returns the whole answer, or `nil` if no server listens or the answer takes longer than a second.
     static func ask(_ word: String, port: UInt16) -> String? {
         #if canImport(Glibc)

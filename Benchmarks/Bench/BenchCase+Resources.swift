@@ -37,10 +37,7 @@ extension BenchCase {
                 text: "resident memory of all servers after what came before", unit: "MB", moreIsBetter: false,
                 isQuick: true, needsOwnServers: true
             ) { target in
-                guard let bytes = target.group.processes?.residentBytes() else {
-                    throw LoadError("this system does not tell the memory of processes")
-                }
-                return Sample(Double(bytes) / 1e6)
+                Sample(Double(try resident(target)) / 1e6)
             },
         ]
     }
@@ -69,11 +66,9 @@ extension BenchCase {
         var engine = try target.engine(seconds: max(2, target.arguments.measuredSeconds))
         engine.rate = max(1, Double(sessions) / 10)
         let measurement = try IdleSessions(engine: engine, count: sessions).run()
-        guard let after = measurement.residentBytes else {
-            throw LoadError("this system does not tell the memory of processes")
-        }
+        guard let after = measurement.residentBytes else { throw Unmeasurable("the memory of these servers") }
         var details = measurement.values
-        details["cpu_percent"] = (measurement.serverProcessorSeconds ?? 0) / measurement.seconds * 100
+        details["cpu_percent"] = measurement.serverProcessorSeconds.map { $0 / measurement.seconds * 100 }
         return Sample(
             Double(after - before) / Double(sessions), details: details,
             problem: measurement.failures.text(of: measurement.histogram.count + measurement.failures.count))
@@ -81,7 +76,7 @@ extension BenchCase {
 
     private static func resident(_ target: Target) throws -> Int {
         guard let bytes = target.group.processes?.residentBytes() else {
-            throw LoadError("this system does not tell the memory of processes")
+            throw Unmeasurable("the memory of these servers")
         }
         return bytes
     }

@@ -25,6 +25,13 @@ struct Sample: Sendable {
     }
 }
 
+/// Thrown by a case whose figure this system cannot tell. The figure is left out, and nothing has failed.
+struct Unmeasurable: Error {
+    let subject: String
+
+    init(_ subject: String) { self.subject = subject }
+}
+
 /// The servers and settings with which a case is measured.
 // SAFETY: Cases run one after the other, and only the task of the running case uses `group`.
 struct Target: @unchecked Sendable {

@@ -8,19 +8,43 @@ enum MachineFacts {
         let host = HostFacts.current
         let syncs = try syncs(in: folder)
         return Results.Machine(
-            processor: processorName, processors: ProcessInfo.processInfo.activeProcessorCount,
+            processor: processorName ?? host.architecture, processors: ProcessInfo.processInfo.activeProcessorCount,
             memoryMB: host.totalMemoryBytes / 1_000_000,
             system: "\(host.operatingSystem) \(host.release) \(host.architecture)",
-            syncMicroseconds: Figure.median(syncs.appending) ?? 0,
+            flush: flushName, freeShare: freeShare(), syncMicroseconds: Figure.median(syncs.appending) ?? 0,
             syncP99Microseconds: syncs.appending[syncs.appending.count * 99 / 100],
             overwriteMicroseconds: Figure.median(syncs.overwriting),
             pingPongMicroseconds: try pingPongMicroseconds())
     }
 
-    private static var processorName: String {
+    private static var processorName: String? {
+        #if canImport(Darwin)
+        var (name, size) = ([UInt8](repeating: 0, count: 256), 255)
+        guard sysctlbyname("machdep.cpu.brand_string", &name, &size, nil, 0) == 0 else { return nil }
+        return String(decoding: name.prefix { $0 != 0 }, as: UTF8.self)
+        #else
+        // Linux has no such line for most arm64 processors.
         let text = (try? String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8)) ?? ""
         let line = text.split(separator: "\n").first { $0.hasPrefix("model name") }
-        return line?.split(separator: ":").last.map { $0.trimmingCharacters(in: .whitespaces) } ?? "unknown"
+        return line?.split(separator: ":").last.map { $0.trimmingCharacters(in: .whitespaces) }
+        #endif
+    }
+
+    #if canImport(Darwin)
+    private static let flushName = "F_FULLFSYNC"
+    #else
+    private static let flushName = "fdatasync"
+    #endif
+
+    /// Keeps one thread for each processor busy for half a second, and returns the share of that time for which the
+    /// threads ran. The load average would still include the build that has just ended.
+    private static func freeShare() -> Double {
+        let (count, length) = (ProcessInfo.processInfo.activeProcessorCount, 0.5)
+        let (before, end) = (Generator.processorSeconds(), ContinuousClock.now + .seconds(length))
+        // A thread that the system refuses lowers the share, as other work would.
+        let threads = (0..<count).compactMap { _ in try? ThreadHandle(name: "spin") { while .now < end {} } }
+        for thread in threads { thread.join() }
+        return min(1, (Generator.processorSeconds() - before) / (length * Double(count)))
     }
 
     /// The commit of the sources, if git(1) can tell it.
@@ -47,7 +71,7 @@ enum MachineFacts {
         return process.terminationStatus == 0 ? text.trimmingCharacters(in: .whitespacesAndNewlines) : nil
     }
 
-    /// Returns the sorted times of 4 KiB writes with fdatasync(2), both for appending to a file and for overwriting its
+    /// Returns the sorted times of 4 KiB writes with a flush, both for appending to a file and for overwriting its
     /// existing space.
     private static func syncs(in folder: String) throws -> (appending: [Double], overwriting: [Double]) {
         let path = folder + "/disk"
@@ -70,7 +94,7 @@ enum MachineFacts {
             _ = write(file, page, page.count)
             sync()
         }
-        let overwriting = times(of: count) { index in
+        let overwriting = times(of: appending.count) { index in
             _ = pwrite(file, page, page.count, off_t(index * page.count))
             sync()
         }
@@ -113,10 +137,11 @@ enum MachineFacts {
         return Figure.median(found) ?? 0
     }
 
-    /// Runs the body `count` times, and returns the sorted times in microseconds.
+    /// Runs the body `count` times or for a second, whichever ends first, and returns the sorted times in microseconds.
     private static func times(of count: Int, _ body: (Int) -> Void) -> [Double] {
         var times: [Double] = []
-        for index in 0..<count {
+        let end = ContinuousClock.now + .seconds(1)
+        for index in 0..<count where index == 0 || .now < end {
             let begin = ContinuousClock.now
             body(index)
             times.append((ContinuousClock.now - begin) / .microseconds(1))

@@ -116,6 +116,8 @@ struct Measuring {
             if let problem = sample.problem { figure.problems.append(problem) }
             for (name, value) in sample.details { figure.details[name, default: []].append(value) }
             if let timeline = sample.timeline { figure.timeline = timeline }
+        } catch let error as Unmeasurable {
+            figure.omission = "this system does not tell \(error.subject)"
         } catch {
             figure.problems.append("\(error)")
         }

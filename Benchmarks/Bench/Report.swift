@@ -18,7 +18,7 @@ struct Report {
         <title>Conclave benchmark</title><style>\(ReportStyle.css)</style><main>
         <h1>Conclave benchmark</h1>
         <p class="lead">\(lead)</p>
-        \(facts)\(problems)\(changes)\(recipes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(arrivals)
+        \(caveats)\(facts)\(problems)\(changes)\(recipes)\(ratios)\(latencies)\(rates)\(shapes)\(availability)\(recovery)\(arrivals)
         \(tables)
         <footer>Medians of \(repetitions) of \(text(results.settings.seconds)) s each, warm-up not
         counted; ± is half of the distance between the best and the worst. Operations that failed are in no figure. The load
@@ -110,6 +110,12 @@ struct Report {
         }
         let list = items.isEmpty ? "" : "<ul>\(items.joined())</ul>"
         return section("Compared with the earlier run", Charts.escaped(comparison.summary + "."), list)
+    }
+
+    private var caveats: String {
+        guard !results.caveats.isEmpty else { return "" }
+        return "<div class='problems'><h2>Read these figures with care</h2><ul>"
+            + results.caveats.map { "<li>\(Charts.escaped($0))</li>" }.joined() + "</ul></div>"
     }
 
     private var problems: String {

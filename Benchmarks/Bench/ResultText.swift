@@ -27,6 +27,7 @@ enum ResultText {
                 }
             }
         }
+        if !results.caveats.isEmpty { lines += [""] + results.caveats }
         for figure in results.figures {
             for problem in figure.problems { lines.append("failed: \(figure.name) at \(figure.subject): \(problem)") }
         }
@@ -35,7 +36,7 @@ enum ResultText {
 
     /// Describes the machine's raw latencies, which no server on it can beat.
     static func limits(_ machine: Results.Machine) -> String {
-        var text = "4 KiB appended with fdatasync \(number(machine.syncMicroseconds)) µs"
+        var text = "4 KiB appended with \(machine.flush ?? "fdatasync") \(number(machine.syncMicroseconds)) µs"
         if let p99 = machine.syncP99Microseconds { text += " (p99 \(number(p99)) µs)" }
         if let overwrite = machine.overwriteMicroseconds { text += ", overwritten \(number(overwrite)) µs" }
         text += ", \(number(1e6 / max(machine.syncMicroseconds, 0.1))) syncs a second"

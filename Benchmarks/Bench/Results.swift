@@ -8,17 +8,23 @@ struct Results: Codable, Sendable {
         var processors: Int
         var memoryMB: Int
         var system: String
-        /// Median time of a 4 KiB append with fdatasync(2), in microseconds.
+        /// The call that flushes a file to the drive. Results without it come from fdatasync(2).
+        var flush: String?
+        /// The share of the processors that this program could get, from 0 to 1.
+        var freeShare: Double?
+        /// Median time of a 4 KiB append with a flush, in microseconds.
         var syncMicroseconds: Double
         /// The 99th percentile of the time of an append.
         var syncP99Microseconds: Double?
-        /// Median time of overwriting 4 KiB of reserved space with fdatasync(2): what a log with reserved space pays.
+        /// Median time of overwriting 4 KiB of reserved space with a flush: what a log with reserved space pays.
         var overwriteMicroseconds: Double?
         /// Median time of a bare TCP ping-pong of 100 bytes on loopback, in microseconds.
         var pingPongMicroseconds: Double
 
-        /// Keeps the better of two measurements, because that shows what the machine can do.
+        /// Keeps the better of two measurements, because that shows what the machine can do. Of the free shares it
+        /// keeps the lower, because other work at either time has probably disturbed the run.
         mutating func improve(by other: Machine) {
+            freeShare = [freeShare, other.freeShare].compactMap(\.self).min()
             if other.syncMicroseconds < syncMicroseconds {
                 (syncMicroseconds, syncP99Microseconds) = (other.syncMicroseconds, other.syncP99Microseconds)
             }
@@ -50,6 +56,27 @@ struct Results: Codable, Sendable {
     var sections: [String] {
         let all = figures.map(\.section)
         return ResultText.unique(all.filter { $0 == BenchCase.Section.recipes.rawValue } + all)
+    }
+
+    /// Sentences about what limits the meaning of the figures, although nothing has failed.
+    var caveats: [String] {
+        var sentences: [String] = []
+        if let share = machine.freeShare, share < 0.75 {
+            sentences.append(
+                "The machine was busy: other work left only \(Int(share * 100))% of its processors, so all figures are "
+                    + "worse than the machine allows.")
+        }
+        // Servers elsewhere do not use this drive.
+        if settings.hosts == nil, machine.syncMicroseconds >= 2_000 {
+            sentences.append(
+                "A flush of this drive takes \(ResultText.number(machine.syncMicroseconds / 1_000)) ms, and all servers "
+                    + "share the drive. The figures of writes and recipes therefore measure the drive, and not the servers."
+            )
+        }
+        return sentences
+            + figures.compactMap { figure in
+                figure.omission.map { "The case \(figure.name) is left out for \(figure.subject), because \($0)." }
+            }
     }
 
     func write(to path: String) throws {
@@ -84,6 +111,8 @@ struct Figure: Codable, Sendable {
     var timeline: Timeline?
     /// Descriptions of what went wrong. Operations that failed are not part of any figure.
     var problems: [String] = []
+    /// Why the figure has no value, if the system cannot measure it.
+    var omission: String?
 
     struct Timeline: Codable, Sendable {
         var sliceMilliseconds: Double

@@ -259,7 +259,14 @@ final class ServerGroup {
     /// The running servers, to be measured together, or `nil` if this program did not start them.
     var processes: ServerProcess? {
         let pids = members.compactMap { $0.process?.processIdentifier }
-        return pids.isEmpty ? nil : ServerProcess(pids: pids)
+        guard !pids.isEmpty else { return nil }
+        var processes = ServerProcess(pids: pids)
+        guard kind != .apache, kind != .redis else { return processes }
+        processes.reportedResidentBytes = { [ports = members.filter { $0.process != nil }.map(\.clientPort)] in
+            let sizes = ports.compactMap { AdminWord.metric("zk_process_resident_memory_bytes", port: $0) }
+            return sizes.count == ports.count ? sizes.reduce(0, +) : nil
+        }
+        return processes
     }
 
     /// The version that the first server reports, such as "3.9.5".

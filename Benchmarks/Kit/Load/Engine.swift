@@ -147,9 +147,7 @@ struct LoadRun: ~Copyable {
 
     init(_ engine: Engine, connections: Int) throws {
         _ = ProcessStatistics.raiseDescriptorLimit()
-        let lanes = try (0..<connections).map {
-            try LoadConnection(index: $0, to: engine.address, tls: engine.tls, isRedis: engine.isRedis)
-        }
+        let lanes = try LoadConnection.open(connections, to: engine.address, tls: engine.tls, isRedis: engine.isRedis)
         var poller = try SystemPoller()
         do {
             for lane in lanes {

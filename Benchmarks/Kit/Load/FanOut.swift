@@ -12,7 +12,7 @@ struct FanOut {
         _ = ProcessStatistics.raiseDescriptorLimit()
         let writer = try LoadConnection(index: -1, to: engine.address)
         let path = try LoadTree.nodes("fanout", 1, writer)[0]
-        let lanes = try (0..<watchers).map { try LoadConnection(index: $0, to: engine.address) }
+        let lanes = try LoadConnection.open(watchers, to: engine.address)
         var poller = try SystemPoller()
         defer { poller.close() }
         for lane in lanes {
@@ -52,7 +52,7 @@ struct FanOut {
         }
         return Measurement(
             histogram: histogram, seconds: measured,
-            serverProcessorSeconds: engine.server == nil ? nil : serverSeconds,
+            serverProcessorSeconds: engine.server?.processorSeconds() == nil ? nil : serverSeconds,
             generatorProcessorSeconds: ownSeconds,
             residentBytes: engine.server?.residentBytes())
     }

@@ -30,10 +30,35 @@ final class LoadConnection {
     let isRedis: Bool
 
     /// Connects and opens a session, blocking until the session is established.
-    init(
+    convenience init(
         index: Int, to address: SocketAddress, timeoutMilliseconds: Int32 = 30_000,
         patienceMilliseconds: Int64 = 60_000,
         tls context: TLSContext? = nil, isRedis: Bool = false
+    ) throws {
+        try self.init(requestingSession: index, address, timeoutMilliseconds, patienceMilliseconds, context, isRedis)
+        try awaitSession()
+    }
+
+    /// Opens many sessions, in batches that share a sync of the log. One by one, the first sessions would expire before
+    /// a slow disk has stored the last.
+    static func open(
+        _ count: Int, to address: SocketAddress, tls: TLSContext? = nil, isRedis: Bool = false
+    ) throws -> [LoadConnection] {
+        try stride(from: 0, to: count, by: sessionBatch).flatMap { first in
+            let batch = try (first..<min(count, first + sessionBatch)).map {
+                try LoadConnection(requestingSession: $0, address, 30_000, 60_000, tls, isRedis)
+            }
+            for lane in batch { try lane.awaitSession() }
+            return batch
+        }
+    }
+
+    /// How many sessions are opened together. macOS lets 128 connections wait for a listener.
+    static let sessionBatch = 100
+
+    private init(
+        requestingSession index: Int, _ address: SocketAddress, _ timeoutMilliseconds: Int32,
+        _ patienceMilliseconds: Int64, _ context: TLSContext?, _ isRedis: Bool
     ) throws {
         self.isRedis = isRedis
         self.index = index
@@ -48,6 +73,10 @@ final class LoadConnection {
         Frames.connect(timeoutMilliseconds, into: &writer)
         output = writer.bytes
         try sendWaiting()
+    }
+
+    private func awaitSession() throws {
+        if isRedis { return }
         let response = try receiveWaiting()
         // The protocol version comes first, then the negotiated time-out: 0 means that there is no session.
         guard response.count >= 8, response[4..<8].contains(where: { $0 != 0 }) else {

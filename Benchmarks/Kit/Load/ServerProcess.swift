@@ -4,6 +4,8 @@ import Foundation
 /// and /proc/PID/io.
 package struct ServerProcess: Sendable {
     package let pids: [Int32]
+    /// Asks the servers for their resident memory, which works on systems without /proc too.
+    package var reportedResidentBytes: @Sendable () -> Int? = { nil }
 
     package init(pid: Int32) { pids = [pid] }
 
@@ -13,8 +15,8 @@ package struct ServerProcess: Sendable {
     /// User and system time of all threads, in seconds, to the nanosecond: clock_getcpuclockid(3).
     package func processorSeconds() -> Double? { sum(Self.processorSeconds) }
 
-    /// Resident memory in bytes.
-    package func residentBytes() -> Int? { sum(Self.residentBytes) }
+    /// Resident memory in bytes. /proc is read only for servers that do not report it, such as Apache's.
+    package func residentBytes() -> Int? { reportedResidentBytes() ?? sum(Self.residentBytes) }
 
     /// The bytes that the processes caused to be written to storage, in whole pages.
     package func storageBytes() -> Int? { sum(Self.storageBytes) }
@@ -62,5 +64,13 @@ package struct ServerProcess: Sendable {
 
 /// The resource usage of this process, which shows whether the generator is cheap compared with the server.
 package enum Generator {
-    package static func processorSeconds() -> Double { ServerProcess(pid: getpid()).processorSeconds() ?? 0 }
+    package static func processorSeconds() -> Double {
+        #if os(Linux)
+        ServerProcess(pid: getpid()).processorSeconds() ?? 0
+        #else
+        var usage = rusage()
+        getrusage(RUSAGE_SELF, &usage)
+        return [usage.ru_utime, usage.ru_stime].reduce(0) { $0 + Double($1.tv_sec) + Double($1.tv_usec) / 1e6 }
+        #endif
+    }
 }

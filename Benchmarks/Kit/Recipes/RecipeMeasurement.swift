@@ -99,7 +99,15 @@ package struct RecipeEnvironment: Sendable {
         options.sessionTimeout = .seconds(30)
         options.instruments = instruments
         var clients: [ZooKeeperClient] = []
-        for _ in 0..<count { clients.append(try await ZooKeeperClient.connect(to: servers, options: options)) }
+        // Sessions that are opened together share a sync of the log.
+        while clients.count < count {
+            try await withThrowingTaskGroup(of: ZooKeeperClient.self) { [options] group in
+                for _ in 0..<min(LoadConnection.sessionBatch, count - clients.count) {
+                    group.addTask { try await ZooKeeperClient.connect(to: servers, options: options) }
+                }
+                for try await client in group { clients.append(client) }
+            }
+        }
         let result: R
         do {
             result = try await body(clients)
@@ -185,11 +193,15 @@ package struct RecipeEnvironment: Sendable {
         return squares > 0 ? sum * sum / (Double(counts.count) * squares) : 1
     }
 
-    /// The median of what the body measured, in milliseconds, after one uncounted turn.
+    /// The median of what the body measured, in milliseconds, after one uncounted turn. On a slow machine, it stops
+    /// early once it has five rounds and has used twenty times the measured time.
     func median(of rounds: Int, _ body: @Sendable (Int) async throws -> Duration) async throws -> RecipeFigure {
         _ = try await body(0)
         var times: [Double] = []
-        for round in 1...rounds { times.append(try await body(round) / .milliseconds(1)) }
+        let end = ContinuousClock.now + .seconds(20 * seconds)
+        for round in 1...rounds where round <= 5 || .now < end {
+            times.append(try await body(round) / .milliseconds(1))
+        }
         return RecipeFigure(medianOf: times)
     }
 }

@@ -202,6 +202,8 @@ import TransportFixtures
             for isPaused in [false, true] {
                 let listener = try Socket.listen(on: .loopback(port: 0))
                 let client = try Peer(connectingTo: try #require(listener.localAddress))
+                // The connection may reach the listener after `connect` has returned.
+                try listener.descriptor.setNonBlocking(false)
                 guard case .accepted(let accepted, let address) = listener.accept() else { throw SystemError("accept") }
                 listener.close()
                 let recorder = ConnectionRecorder()

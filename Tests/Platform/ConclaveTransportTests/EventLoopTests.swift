@@ -167,7 +167,8 @@ import Testing
                 loop.update(token, to: [.readable, .writable])
                 loop.update(token, to: [.readable, .writable])
             }
-            await handler.log.until { $0.last == [.readable, .writable] }
+            // A poller may report both kinds of readiness together, as epoll does, or separately, as kqueue does.
+            await handler.log.until { $0.drop { !$0.isWritable }.contains(where: \.isReadable) }
             await loop.perform {
                 loop.remove(token)
                 loop.remove(token)

@@ -193,12 +193,12 @@ import TransportFixtures
                 if round % 2 == 0 { for peer in peers { try served(peer) } }
                 for (index, peer) in peers.enumerated() { index % 3 == 0 ? peer.socket.reset() : peer.socket.close() }
             }
-            await recorder.log.until { events in
-                events.count {
-                    if case .closed = $0 { true } else { false }
-                } == 2_000
-            }
-            #expect(await loop.perform { loop.load.watches } == 1)
+            // A system may drop a connection that was reset before it was accepted, so the closes cannot be counted.
+            // Connections are accepted in order, and this one comes last.
+            let last = try Peer(connectingTo: address)
+            try served(last)
+            last.socket.close()
+            try await until { await loop.perform { loop.load.watches } == 1 }
             // Of all descriptors of the process only the listener still has this port. Other tests use others.
             let limit = Int32(clamping: try #require(ProcessStatistics.current().maximumDescriptors))
             let open = (0..<min(limit, 10_000)).filter {

@@ -1,4 +1,4 @@
-import ConclaveLibC
+import ConclaveSystem
 package import Testing
 
 /// Runs tests of real servers, sockets and processes a few at a time, and cancels those that go on for too long.
@@ -9,14 +9,8 @@ package struct FewAtOnce: SuiteTrait, TestTrait, TestScoping {
     /// How much longer than its limit a test may take, by waiting for threads or after its cancellation.
     private static let grace = Duration.seconds(600)
     private static let turnstile: Turnstile = {
-        #if canImport(Darwin)
         // A shell on macOS allows 256 descriptors, which is too few for this many tests at once.
-        var limits = rlimit()
-        if getrlimit(RLIMIT_NOFILE, &limits) == 0 {
-            limits.rlim_cur = max(limits.rlim_cur, min(limits.rlim_max, rlim_t(OPEN_MAX)))
-            setrlimit(RLIMIT_NOFILE, &limits)
-        }
-        #endif
+        ProcessStatistics.raiseDescriptorLimit()
         return Turnstile(places: 12)
     }()
     /// A test can get this trait twice. It would deadlock if it waited for a second place while it holds the first.

@@ -38,7 +38,9 @@ struct JobProcessTests {
     func group() async throws {
         let started = StartMark()
         defer { started.remove() }
-        let job = try await start(["sh", "-c", "sleep 600 & timeout 600 sleep 600 & " + started.command + "wait"])
+        // GNU's `timeout` moves to a process group of its own. A Mac has no such command.
+        let second = isLinux ? "timeout 600 sleep 600" : "sh -c 'sleep 600; :'"
+        let job = try await start(["sh", "-c", "sleep 600 & \(second) & " + started.command + "wait"])
         try await started.wait()
         let ending = await job.stop(grace: .seconds(60))
         #expect(ending == .signalled(15), "\(ending)")
@@ -64,7 +66,8 @@ struct JobProcessTests {
         let script = "(while ! test -e \(mark.path.shellWord); do sleep 0.01; done) & exit 7"
         let job = try await start(["sh", "-c", script])
         #expect(await job.commandEnding() == .exited(7))
-        #expect(!job.isOver && job.programs.count > 0)
+        // Only Linux gives an orphan to the guard, among whose children the job's programs are listed.
+        #expect(!job.isOver && (!isLinux || job.programs.count > 0))
         mark.set()
         #expect(await job.ending() == .exited(7))
     }

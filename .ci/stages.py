@@ -27,6 +27,8 @@ SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/
 RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"
                     "recipe-load,SweepTests")
 VIRTUAL_TESTS = "--filter '^(RecipesTests|RecipeCallTests|ConclaveClientTests)'"
+SWIFT_BUILD = ("CONCLAVE_WHOLE_MODULE_TESTS=0 .ci/fast-malloc "
+               "swift {} --build-system swiftbuild --scratch-path .build/swift-build")
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -185,9 +187,18 @@ STAGES = [
         *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
         f"{INTEROP} INTEROP_SEEDS=$SEED INTEROP_SEED=$SEED Tests/Interop/run --jobs 3 frames cron referee",
     ], needs=["release"]),
-    Stage("unusual-machine", "deep", "all Swift tests as an ordinary user, with another umask, zone, locale and TMPDIR", [
+    Stage("unusual-machine", "deep", "the tests, the demo and the benchmark in odd surroundings, with a Mac's traits", [
         ".ci/unusual-machine",
-    ], needs=["build"], limit_minutes=30),
+        ".ci/unusual-machine kqueue",
+        ".ci/unusual-machine demo",
+        "CONCLAVE_BUILD_ONLY=conclave-bench .ci/fast-malloc swift build -c release -debug-info-format none",
+        ".ci/unusual-machine benchmark",
+        ".ci/unusual-machine busy-benchmark",
+    ], needs=["build", "release"], limit_minutes=45),
+    Stage("swift-build", "deep", "the README's demo and all Swift tests with Swift Build, which is Xcode's engine", [
+        f"{SWIFT_BUILD.format('run')} conclave demo",
+        SWIFT_BUILD.format("test"),
+    ], limit_minutes=60),
     Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
         # Under the sanitizer, Swift's backtracer hangs after a crash.
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
@@ -254,6 +265,7 @@ STAGES = [
 
 if __name__ == "__main__":
     os.environ["CONCLAVE_WARNINGS_AS_ERRORS"] = "1"
+    os.environ["CONCLAVE_WHOLE_MODULE_TESTS"] = "1"
     # With this variable, `swift test` would silently run only a part of the tests.
     os.environ.pop("CONCLAVE_BUILD_ONLY", None)
     # Tests/Interop/run installs kazoo into this virtual environment, and some benchmarks need it too.

@@ -1,4 +1,4 @@
-# Runs the README's two commands on real machines of each supported platform. `.ci/run` has all other checks.
+# Runs the README's commands on real machines of each supported platform. `.ci/run` has all other checks.
 name: Platforms
 
 on:
@@ -35,16 +35,31 @@ jobs:
       - run: swift run conclave demo
       - run: swift test
 
+  swift-build:
+    name: Swift Build on Linux
+    runs-on: ubuntu-24.04
+    container:
+      image: swift:6.3
+      options: --init
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: swift run --build-system swiftbuild conclave demo
+      - run: swift test --build-system swiftbuild
+
   macos:
     name: Swift 6.2 on macOS 15
     runs-on: macos-15
     env:
-      # The runner's default Xcode has a compiler older than Swift 6.2.
+      # The runner's default Xcode has a compiler older than Swift 6.2.1.
       DEVELOPER_DIR: /Applications/Xcode_26.2.app/Contents/Developer
-    timeout-minutes: 45
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - run: swift run conclave demo
       - run: swift test
+      - run: swift run -c release conclave-bench --quick

@@ -200,7 +200,14 @@ package struct ReplicaMachine: Sendable {
     }
 
     /// When ``ReplicaEvent/tick`` is due next.
-    package var nextDeadline: Instant {
+    package var nextDeadline: Instant { Self.nextDeadline(member, role, healing, keeper) }
+
+    /// This function takes the parts as parameters, because a debug build copies the whole machine for each use of one
+    /// of its properties in a getter. That many copies would nearly fill the stack of a thread on macOS.
+    @inline(__always)
+    private static func nextDeadline(
+        _ member: Member, _ role: ReplicaRole, _ healing: Healing, _ keeper: MemberKeeper?
+    ) -> Instant {
         var deadline = min(member.server.nextDeadline, min(member.snapshotDeadline, member.storage.nextDeadline))
         deadline = min(deadline, min(member.elector.nextDeadline, member.candidacy.nextDeadline(now: member.now)))
         if let round = keeper?.nextRound, !member.storage.isStopping { deadline = min(deadline, round) }

@@ -33,13 +33,16 @@ package struct ServerInspector {
 
     /// The server's status in its ensemble; `nil` for a standalone server.
     package var ensemble: ReplicaReport? {
+        // A debug build copies the whole machine for each use of the property `replica`.
+        let replica = replica
         guard replica.phase != .alone else { return nil }
-        let leading = replica.role.leading?.value
+        let (member, role) = (replica.member, replica.role)
+        let leading = role.leading?.value
         return ReplicaReport(
-            myID: replica.options.myID, role: replica.member.elector.machine.role, phase: replica.phase,
-            leader: replica.leaderID, configuration: replica.configuration, options: replica.options,
+            myID: member.options.myID, role: member.elector.machine.role, phase: replica.phase,
+            leader: replica.leaderID, configuration: member.membership.configuration, options: member.options,
             leading: leading?.hub.machine.report,
-            syncedObservers: replica.role.learning?.value.relay?.machine.report.syncedObservers,
+            syncedObservers: role.learning?.value.relay?.machine.report.syncedObservers,
             proposalSizes: leading?.proposalSizes ?? ProposalSizes())
     }
 

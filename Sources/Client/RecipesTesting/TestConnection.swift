@@ -9,6 +9,8 @@ final class TestConnection: Sendable {
     private struct State {
         /// The total duration of the clock jumps that happened while the client was cut off.
         var skipped = Duration.zero
+        /// The part of `skipped` that the sessions' timers have not seen yet, because the client is frozen.
+        var unseen = Duration.zero
         /// The value of ``sessionNow`` when the client was cut off, or `nil` if it is not cut off.
         var cutSince: Instant?
         /// The runtimes of the sessions that have not ended.
@@ -25,8 +27,9 @@ final class TestConnection: Sendable {
     func makeRuntime() -> TestRuntime { TestRuntime(system.sibling(), self) }
 
     var isCutOff: Bool { state.withLock { $0.cutSince != nil } }
-    var skipped: Duration { state.withLock(\.skipped) }
-    var sessionNow: Instant { system.now.advanced(by: skipped) }
+    var sessionNow: Instant { system.now.advanced(by: state.withLock(\.skipped)) }
+    /// How far the sessions' timers are ahead of real time.
+    var timerOffset: Duration { state.withLock { $0.skipped - $0.unseen } }
 
     // MARK: From the sessions
 
@@ -63,6 +66,20 @@ final class TestConnection: Sendable {
             for runtime in state.withLock(\.runtimes) { runtime.runTimers() }
             return sessionNow.duration(since: since)
         }
+    }
+
+    /// Cuts the client off, and lets time pass for it without running its timers. Its holds then count as invalid, but
+    /// its closures are not cancelled yet, as in a process that has just woken up.
+    func freeze(for duration: Duration) async {
+        await cutOff()
+        state.withLock { ($0.skipped, $0.unseen) = ($0.skipped + duration, $0.unseen + duration) }
+    }
+
+    /// Runs the timers that ``freeze(for:)`` has held back, and reconnects the client.
+    func thaw() async {
+        state.withLock { $0.unseen = .zero }
+        await staySilent(for: .zero)
+        heal()
     }
 
     private func onLoop<R: Sendable>(_ work: @escaping @Sendable () -> R) async -> R {

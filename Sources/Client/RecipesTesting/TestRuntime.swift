@@ -37,7 +37,7 @@ final class TestRuntime: ClientRuntime {
 
     private var clock: EnsembleClock { connection.clock }
     private var isCutOff: Bool { connection.isCutOff }
-    private var skipped: Duration { connection.skipped }
+    private var skipped: Duration { connection.timerOffset }
 
     // MARK: Time
 

@@ -1,0 +1,224 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveServer
+import ConclaveSystem
+import Synchronization
+
+/// Starts the replicas of a user's service, carries out a plan of faults, and stops the replicas.
+final class ServiceRun: Sendable {
+    typealias Failure = TestEnsemble.RunFailure
+
+    private struct State {
+        /// All replicas that have been started, by their numbers minus one.
+        var replicas: [ServiceReplica] = []
+        var faults: [TestEnsemble.ReplicaFault] = []
+    }
+
+    /// How long a frozen replica waits for the first pause point of another replica.
+    private static let takeoverLimit = Duration.seconds(2)
+    /// After this long without a pause point, the other replicas have no more work to do during a freeze.
+    private static let idleLimit = Duration.milliseconds(100)
+    /// A thawed replica has its turn in slices of this length, until one passes without a pause point.
+    private static let (turnSlice, turnSlices) = (Duration.milliseconds(20), 5)
+
+    private let ensemble: TestEnsemble
+    private let options: ZooKeeperClient.Options
+    private let patience: Duration
+    private let service: @Sendable (EnsembleClient) async throws -> Void
+    private let realTime: SystemRuntime
+    private let points: PausePoints
+    /// The first error of a replica.
+    private let replicaError = OneShot<Failure>()
+    private let state = Mutex(State())
+
+    init(
+        on ensemble: TestEnsemble, options: ZooKeeperClient.Options, patience: Duration,
+        _ service: @escaping @Sendable (EnsembleClient) async throws -> Void
+    ) throws(ZooKeeperError) {
+        (self.ensemble, self.options, self.patience, self.service) = (ensemble, options, patience, service)
+        realTime = try SystemRuntime()
+        points = PausePoints(ensemble.clock, realTime: realTime)
+    }
+
+    var faults: [TestEnsemble.ReplicaFault] { state.withLock(\.faults) }
+    private var replicas: [ServiceReplica] { state.withLock(\.replicas) }
+
+    func perform(_ plan: [PlannedFault], on count: Int, settling: Duration) async throws {
+        let interruption = await withThrowingTaskGroup(of: Void.self) { group -> (any Error)? in
+            group.addTask { [self] in
+                for _ in 0..<count { try startReplica() }
+                for fault in plan { try await inflict(fault, of: plan.count) }
+                // Even a run without faults must reach a pause point.
+                if points.count() == 0 { points.release(try await arrival(at: 1, needed: 0).replica) }
+                try await realTime.sleep(for: settling)
+            }
+            group.addTask { [self] in throw try await replicaError.wait() }
+            defer { group.cancelAll() }
+            return if case .failure(let error)? = await group.nextResult() { error } else { nil }
+        }
+        // The replicas are stopped in a task that the caller's cancellation does not reach.
+        let unstopped = await Task { await stop() }.value
+        // A replica that is stuck may be the reason why pause points were lacking.
+        guard let error = replicaError.value ?? unstopped ?? interruption else { return }
+        guard var failure = error as? Failure else { throw error }
+        failure.faults = faults
+        throw failure
+    }
+
+    // MARK: Replicas
+
+    private func startReplica() throws(ZooKeeperError) {
+        let replica = try ServiceReplica(replicas.count + 1, on: ensemble, options: options)
+        state.withLock { $0.replicas.append(replica) }
+        replica.start(service, at: points) { [replicaError, number = replica.number] error in
+            replicaError.fire(Failure(message: "replica \(number) threw \(error)", replica: number, underlying: error))
+        }
+    }
+
+    /// Stops all replicas, and returns a failure if one of them goes on.
+    private func stop() async -> Failure? {
+        for replica in replicas { replica.retire() }
+        points.releaseAll()
+        let deadline = realTime.now.advanced(by: patience)
+        var failure: Failure?
+        for replica in replicas {
+            // Nothing cancels this task, so the wait does not throw.
+            let hasEnded = (try? await value(of: replica.end, within: deadline.duration(since: realTime.now))) != nil
+            // Tasks that the replica has left behind must have no effect after the run.
+            points.crash(replica.number)
+            guard !hasEnded else { continue }
+            let message =
+                "replica \(replica.number) did not stop within \(patience.wholeMilliseconds) ms of its cancellation; "
+                + "look for a loop with `try?`, a `catch` that carries on, or a task that is not cancelled"
+            failure = failure ?? Failure(message: message, replica: replica.number, underlying: nil)
+            // The expiry fails only if the servers are down, and the session then ends with them.
+            try? await kill(replica)
+        }
+        return failure
+    }
+
+    // MARK: Faults
+
+    private func inflict(_ fault: PlannedFault, of total: Int) async throws {
+        let arrival = try await arrival(at: fault.strikesAt, needed: total)
+        let replica = replicas[arrival.replica - 1]
+        state.withLock {
+            $0.faults.append(
+                .init(kind: fault.kind, replica: arrival.replica, label: arrival.label, place: arrival.place))
+        }
+        switch fault.kind.action {
+        case .freeze:
+            try await freeze(replica, until: fault.thawsAt)
+        case .crash:
+            // The replica is cut off first, so that its cleanup reaches no server.
+            await replica.connection.cutOff()
+            let wasServing = replica.retire(byCrash: true)
+            points.crash(replica.number)
+            try await kill(replica)
+            if wasServing { try startReplica() }
+        case .deploy:
+            let wasServing = replica.retire()
+            points.release(replica.number)
+            if wasServing { try startReplica() }
+        }
+    }
+
+    /// Waits until a replica has reached pause point number `number` from now, and holds it there.
+    private func arrival(at number: Int, needed total: Int) async throws -> PausePoints.Arrival {
+        let trap = points.setTrap(at: number)
+        var (seen, deadline) = (points.count(), realTime.now.advanced(by: patience))
+        while replicas.contains(where: { $0.end.value == nil }), realTime.now < deadline {
+            if let arrival = try await value(of: trap, within: Self.idleLimit) { return arrival }
+            if exchange(&seen, with: points.count()) != seen { deadline = realTime.now.advanced(by: patience) }
+        }
+        guard points.removeTrap() else { return await trap.outcome() }
+        let end =
+            replicas.allSatisfy { $0.end.value != nil }
+            ? "all replicas returned" : "it reached none for \(patience.wholeMilliseconds) ms"
+        let advice =
+            seen == 0
+            ? "call pausePoint() around each statement, and not in a detached task" : "give the service more work"
+        let message =
+            "too few pause points: the service reached \(seen), which sufficed for \(faults.count) of \(total) faults, "
+            + "and then \(end); \(advice)"
+        throw Failure(message: message, replica: nil, underlying: nil)
+    }
+
+    private func freeze(_ replica: ServiceReplica, until number: Int) async throws {
+        let session = replica.client.session
+        await replica.connection.freeze(for: session.sessionTimeout * 2)
+        let thaw: @Sendable () async -> Void = { await replica.connection.thaw() }
+        do {
+            let successor = try await letOthersWork(after: session, of: replica, until: number)
+            // The successor waits in the middle of its work, while the frozen replica goes on with its own.
+            points.release(replica.number)
+            for _ in 0..<Self.turnSlices {
+                let before = points.count(of: replica.number)
+                try await realTime.sleep(for: Self.turnSlice)
+                if points.count(of: replica.number) == before { break }
+            }
+            await thaw()
+            if let successor { points.release(successor.replica) }
+        } catch {
+            await thaw()
+            throw error
+        }
+    }
+
+    /// Expires the session of a frozen replica, and holds the replica that reaches pause point number `number` after
+    /// that. Returns `nil` if the other replicas run out of work first.
+    private func letOthersWork(
+        after session: ZooKeeperClient, of frozen: ServiceReplica, until number: Int
+    ) async throws -> PausePoints.Arrival? {
+        try await expire(session)
+        let (start, trap) = (points.count(), points.setTrap(at: number))
+        let deadline = realTime.now.advanced(by: Self.takeoverLimit)
+        var seen = start
+        while replicas.contains(where: { $0 !== frozen && $0.end.value == nil }) {
+            if let arrival = try await value(of: trap, within: Self.idleLimit) { return arrival }
+            let isIdle = exchange(&seen, with: points.count()) == seen
+            if isIdle, seen > start || realTime.now >= deadline { break }
+        }
+        return points.removeTrap() ? nil : await trap.outcome()
+    }
+
+    /// Ends a replica's session as the death of its process would.
+    private func kill(_ replica: ServiceReplica) async throws {
+        await replica.connection.cutOff()
+        let session = replica.client.latest
+        if let session { await replica.connection.staySilent(for: session.sessionTimeout * 2) }
+        // Closing prevents further sessions. It may wait for a closure that does not stop, so the run does not await it.
+        Task { [client = replica.client] in await client.close() }
+        if let session { try await expire(session) }
+    }
+
+    private func expire(_ session: ZooKeeperClient) async throws {
+        guard session.sessionID != .none else { return }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { [ensemble] in
+                do throws(ZooKeeperError) {
+                    try await ensemble.expire(session)
+                } catch {
+                    guard error.code == .sessionExpired else { throw error }
+                }
+            }
+            group.addTask { [realTime, patience] in
+                try await realTime.sleep(for: patience)
+                throw ZooKeeperError(.unreachable, message: "the servers have no leader that could expire a session")
+            }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    /// Returns the signal's value, or `nil` if it has none within the limit.
+    private func value<Value>(of signal: OneShot<Value>, within limit: Duration) async throws -> Value? {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { _ = try await signal.wait() }
+            group.addTask { [realTime] in try await realTime.sleep(for: max(.zero, limit)) }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+        return signal.value
+    }
+}

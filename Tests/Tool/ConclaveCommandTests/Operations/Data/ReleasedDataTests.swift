@@ -11,7 +11,7 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86"]
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03"]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
@@ -155,9 +155,11 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes")
-    func recovery() async throws {
-        try await withCopy(of: "3fe1dd86/recovering") { folder in
+    @Test(
+        "A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes",
+        arguments: ["3fe1dd86", "647d2a03"])
+    func recovery(release: String) async throws {
+        try await withCopy(of: release + "/recovering") { folder in
             let data = folder + "/data"
             let before = await summary(of: data)
             #expect(before["at the next start"]?.hasPrefix("recover: the server begins") == true)
@@ -173,7 +175,7 @@ struct ReleasedDataTests {
 
     @Test(
         "A backup made by an earlier release passes verification and can be restored",
-        arguments: ["cdefad8", "a745ac62", "3fe1dd86"])
+        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

@@ -17,19 +17,46 @@ final class PausePoints: Sendable {
         var description: String { "the test has crashed this replica" }
     }
 
+    /// Holds the replica that reaches a certain pause point.
     private struct Trap {
         var remaining: Int
         let caught = OneShot<Arrival>()
     }
 
+    /// Holds each task when that task has reached a certain number of pause points.
+    private struct Barrier {
+        let step: Int
+        /// The replica whose tasks pass.
+        let exempt: Int
+        /// The pause points by task. A new task can inherit the count of one that has ended, which only moves its step.
+        var steps: [Int: Int] = [:]
+        let end = OneShot<Void>()
+    }
+
     private struct State {
         var trap: Trap?
+        var barrier: Barrier?
         /// For each replica that is held, the signal that releases it.
         var holds: [Int: OneShot<Void>] = [:]
         /// For each replica, how many pause points it has reached while it was not held.
         var counts: [Int: Int] = [:]
         /// For each crashed replica, how many pause points it has reached since.
         var crashed: [Int: Int] = [:]
+
+        /// Counts an arrival. Returns the signal for which it must wait, and the trap that has caught it.
+        mutating func arrive(_ replica: Int, task: Int) -> (hold: OneShot<Void>?, caught: OneShot<Arrival>?) {
+            guard crashed[replica] == nil else { return (nil, nil) }
+            if let hold = holds[replica] { return (hold, nil) }
+            counts[replica, default: 0] += 1
+            if replica != barrier?.exempt {
+                barrier?.steps[task, default: 0] += 1
+                if let barrier, barrier.steps[task] == barrier.step { return (barrier.end, nil) }
+            }
+            trap?.remaining -= 1
+            guard trap?.remaining == 0 else { return (nil, nil) }
+            holds[replica] = OneShot()
+            return (holds[replica], trap.take()?.caught)
+        }
     }
 
     /// The replica that the current task belongs to.
@@ -45,29 +72,28 @@ final class PausePoints: Sendable {
     // MARK: From the service
 
     func pass(_ arrival: Arrival) async throws {
-        let (hold, caught) = state.withLock { state -> (OneShot<Void>?, OneShot<Arrival>?) in
-            guard state.crashed[arrival.replica] == nil else { return (nil, nil) }
-            if let hold = state.holds[arrival.replica] { return (hold, nil) }
-            state.counts[arrival.replica, default: 0] += 1
-            state.trap?.remaining -= 1
-            guard state.trap?.remaining == 0 else { return (nil, nil) }
-            state.holds[arrival.replica] = OneShot()
-            return (state.holds[arrival.replica], state.trap.take()?.caught)
-        }
+        // A fake database answers at once. Without this delay, a loop could use up its work or a processor in a moment.
+        await nap(milliseconds: 1)
+        let task = withUnsafeCurrentTask { $0.hashValue }
+        let (hold, caught) = state.withLock { $0.arrive(arrival.replica, task: task) }
         caught?.fire(arrival)
-        // A loop that never suspends would keep a thread from the other replicas.
-        if let hold { await hold.outcome() } else { await Task.yield() }
+        await hold?.outcome()
         let attempts = state.withLock { state in
             state.crashed[arrival.replica]? += 1
             return state.crashed[arrival.replica]
         }
         guard let attempts else { return }
         // Swift cannot end a task. One that catches every error and tries again must at least not spin.
-        let delay = OneShot<Void>()
-        let alarm = realTime.alarm(at: realTime.now.advanced(by: .milliseconds(min(attempts, 250)))) { delay.fire(()) }
-        await delay.outcome()
-        alarm.cancel()
+        await nap(milliseconds: min(attempts, 250))
         throw Crash()
+    }
+
+    /// Waits in real time, even in a cancelled task.
+    private func nap(milliseconds: Int) async {
+        let end = OneShot<Void>()
+        let alarm = realTime.alarm(at: realTime.now.advanced(by: .milliseconds(milliseconds))) { end.fire(()) }
+        await end.outcome()
+        alarm.cancel()
     }
 
     // MARK: From the run
@@ -77,7 +103,7 @@ final class PausePoints: Sendable {
         state.withLock { state in replica.map { state.counts[$0] ?? 0 } ?? state.counts.values.reduce(0, +) }
     }
 
-    /// Holds the replica that reaches pause point number `number` from now. Replicas that are held do not count.
+    /// Holds the replica that reaches pause point number `number` from now.
     func setTrap(at number: Int) -> OneShot<Arrival> {
         let trap = Trap(remaining: number)
         state.withLock { $0.trap = trap }
@@ -85,12 +111,19 @@ final class PausePoints: Sendable {
     }
 
     /// Removes the trap, and returns `false` if it has caught a replica already.
+    @discardableResult
     func removeTrap() -> Bool { state.withLock { $0.trap.take() != nil } }
+
+    /// Holds each task of the other replicas at its own pause point number `step` from now, until ``releaseAll()``.
+    func setBarrier(at step: Int, except replica: Int) {
+        state.withLock { $0.barrier = Barrier(step: step, exempt: replica) }
+    }
 
     func release(_ replica: Int) { state.withLock { $0.holds.removeValue(forKey: replica) }?.fire(()) }
 
     func releaseAll() {
-        _ = removeTrap()
+        removeTrap()
+        state.withLock { $0.barrier.take() }?.end.fire(())
         for hold in state.withLock({ exchange(&$0.holds, with: [:]) }).values { hold.fire(()) }
     }
 

@@ -14,10 +14,12 @@ final class ServiceRun: Sendable {
         var faults: [TestEnsemble.ReplicaFault] = []
     }
 
-    /// How long a frozen replica waits for the first pause point of another replica.
+    /// The longest time for which a frozen replica waits for the work of the other replicas.
     private static let takeoverLimit = Duration.seconds(2)
     /// After this long without a pause point, the other replicas have no more work to do during a freeze.
     private static let idleLimit = Duration.milliseconds(100)
+    /// After this many pause points, the other replicas have worked enough during a freeze.
+    private static let enoughWork = 64
     /// A thawed replica has its turn in slices of this length, until one passes without a pause point.
     private static let (turnSlice, turnSlices) = (Duration.milliseconds(20), 5)
 
@@ -108,7 +110,7 @@ final class ServiceRun: Sendable {
         }
         switch fault.kind.action {
         case .freeze:
-            try await freeze(replica, until: fault.thawsAt)
+            try await freeze(replica, holdingOthersAt: fault.othersStopAt)
         case .crash:
             // The replica is cut off first, so that its cleanup reaches no server.
             await replica.connection.cutOff()
@@ -144,42 +146,37 @@ final class ServiceRun: Sendable {
         throw Failure(message: message, replica: nil, underlying: nil)
     }
 
-    private func freeze(_ replica: ServiceReplica, until number: Int) async throws {
+    private func freeze(_ replica: ServiceReplica, holdingOthersAt step: Int?) async throws {
         let session = replica.client.session
         await replica.connection.freeze(for: session.sessionTimeout * 2)
-        let thaw: @Sendable () async -> Void = { await replica.connection.thaw() }
         do {
-            let successor = try await letOthersWork(after: session, of: replica, until: number)
-            // The successor waits in the middle of its work, while the frozen replica goes on with its own.
+            if let step { points.setBarrier(at: step, except: replica.number) }
+            try await expire(session)
+            try await letWork(replicas.filter { $0 !== replica })
             points.release(replica.number)
             for _ in 0..<Self.turnSlices {
                 let before = points.count(of: replica.number)
                 try await realTime.sleep(for: Self.turnSlice)
                 if points.count(of: replica.number) == before { break }
             }
-            await thaw()
-            if let successor { points.release(successor.replica) }
         } catch {
-            await thaw()
+            await replica.connection.thaw()
             throw error
         }
+        await replica.connection.thaw()
+        points.releaseAll()
     }
 
-    /// Expires the session of a frozen replica, and holds the replica that reaches pause point number `number` after
-    /// that. Returns `nil` if the other replicas run out of work first.
-    private func letOthersWork(
-        after session: ZooKeeperClient, of frozen: ServiceReplica, until number: Int
-    ) async throws -> PausePoints.Arrival? {
-        try await expire(session)
-        let (start, trap) = (points.count(), points.setTrap(at: number))
-        let deadline = realTime.now.advanced(by: Self.takeoverLimit)
-        var seen = start
-        while replicas.contains(where: { $0 !== frozen && $0.end.value == nil }) {
-            if let arrival = try await value(of: trap, within: Self.idleLimit) { return arrival }
-            let isIdle = exchange(&seen, with: points.count()) == seen
-            if isIdle, seen > start || realTime.now >= deadline { break }
+    /// Waits until replicas have worked for a while, or have stopped working.
+    private func letWork(_ others: [ServiceReplica]) async throws {
+        let (start, deadline) = (points.count(), realTime.now.advanced(by: Self.takeoverLimit))
+        while others.contains(where: { $0.end.value == nil }) {
+            let before = points.count()
+            try await realTime.sleep(for: Self.idleLimit)
+            let after = points.count()
+            if after > start, after == before || after - start >= Self.enoughWork { return }
+            if realTime.now >= deadline { return }
         }
-        return points.removeTrap() ? nil : await trap.outcome()
     }
 
     /// Ends a replica's session as the death of its process would.

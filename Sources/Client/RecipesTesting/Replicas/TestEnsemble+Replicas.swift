@@ -37,7 +37,7 @@ extension TestEnsemble {
     @discardableResult
     public func run(
         replicas: Int, faults: Int, seed: Int,
-        kinds: [ReplicaFault.Kind] = [.freeze, .crash, .freeze, .deploy, .freeze],
+        kinds: [ReplicaFault.Kind] = [.freeze, .freeze, .crash, .freeze, .freeze, .deploy],
         options: ZooKeeperClient.Options = .init(sessionTimeout: .seconds(5)),
         settlingFor settling: Duration = .milliseconds(300), patience: Duration = .seconds(10),
         log: (String) -> Void = { print($0) }, _ service: @escaping @Sendable (EnsembleClient) async throws -> Void

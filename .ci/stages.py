@@ -29,6 +29,8 @@ RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service
 VIRTUAL_TESTS = "--filter '^(RecipesTests|RecipeCallTests|ConclaveClientTests)'"
 SWIFT_BUILD = ("CONCLAVE_WHOLE_MODULE_TESTS=0 .ci/fast-malloc "
                "swift {} --build-system swiftbuild --scratch-path .build/swift-build")
+PLANTED_SERVICE = "CONCLAVE_TEST_EFFORT=full swift test --skip-build --filter PlantedServiceBugTests"
+INSTALL_SQLITE = "test -e /usr/include/sqlite3.h || { apt-get -qq update && apt-get -qq install libsqlite3-dev; }"
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -137,14 +139,21 @@ STAGES = [
     ], needs=["build", "release"], limit_minutes=45),
 
     Stage("integrations", "deep", "a service that uses swift-log, swift-service-lifecycle and other packages", [
+        INSTALL_SQLITE,
         nested_package_tests("Tests/Compatibility/Integrations"),
     ], needs=["build"], limit_minutes=10),
+    Stage("service-bugs", "deep", "a user's test finds the bugs planted in a service, and accepts the correct service", [
+        f"{PLANTED_SERVICE}/rates",
+        f"{PLANTED_SERVICE}/correct",
+        ("trap 'kill $(jobs -p)' EXIT; for _ in 1 2 3 4; do timeout 1200 sh -c 'while :; do :; done' & done; "
+         f"{PLANTED_SERVICE}/correct"),
+    ], needs=["build"], limit_minutes=45),
     Stage("test-seeds", "deep", "the tests on virtual time pass on fresh seeds, and one seed always gives one trace", [
         f"CONCLAVE_TEST_SEED=$SEED CONCLAVE_TEST_SEED_COUNT=10 swift test --skip-build {VIRTUAL_TESTS}",
         "CONCLAVE_TEST_SEED=$SEED .ci/steady-tests traces",
     ], needs=["build"], limit_minutes=45),
     Stage("full-tests", "deep", "all Swift tests with all the seeds and cases of which `swift test` takes a sample", [
-        "CONCLAVE_TEST_EFFORT=full swift test --skip-build",
+        "CONCLAVE_TEST_EFFORT=full swift test --skip-build --skip PlantedServiceBugTests",
     ], needs=["build"], limit_minutes=30),
     Stage("frozen-tests", "deep", "all Swift tests beside two busy loops, while their process is frozen now and then", [
         ".ci/steady-tests freezes --seed $SEED",
@@ -160,6 +169,7 @@ STAGES = [
         "sync; Benchmarks/embedded",
     ], needs=["release"]),
     Stage("hummingbird", "deep", "two versions of a Hummingbird service share locks and settings, tested over HTTP", [
+        INSTALL_SQLITE,
         "export CONCLAVE_HUMMINGBIRD=1; "
         + nested_package_tests("Tests/Compatibility/Integrations") + " --filter BankTests",
     ], needs=["build"], limit_minutes=30),

@@ -52,10 +52,11 @@ let package = Package(
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
             swiftSettings: strict),
+        .systemLibrary(name: "CSQLite", path: "SQLite"),
         .testTarget(
             name: "WorkerTests",
             dependencies: [
-                "Worker",
+                "Worker", "CSQLite",
                 .product(name: "Recipes", package: "conclave"),
                 .product(name: "RecipesTesting", package: "conclave"),
                 .product(name: "Configuration", package: "swift-configuration"),

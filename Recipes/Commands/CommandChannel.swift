@@ -230,17 +230,17 @@ public struct CommandChannel: Sendable {
             while true {
                 let (command, node) = try await follower.next()
                 try await grace.during(on: client) {
-                    var outcome: CommandOutcome
+                    let outcome: CommandOutcome
                     do {
                         outcome = try await handler(command)
-                        // A cancelled handler may have left out a part of its work.
-                        if !trustsCancelledHandler { try Task.checkCancellation() }
                     } catch {
                         if await grace.isStop(error, on: client) { throw CancellationError() }
                         client.report(
                             error, of: Self.recipe, at: path, "command \(command.number) is acknowledged as failed")
                         outcome = CommandOutcome("\(error)", failed: true)
                     }
+                    // A cancelled handler may have left out a part of its work.
+                    if Task.isCancelled, !trustsCancelledHandler { throw ZooKeeperError(.cancelled, path: path) }
                     try await follower.acknowledge(command.number, at: node, with: outcome)
                 }
             }

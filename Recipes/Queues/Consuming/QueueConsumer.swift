@@ -83,7 +83,8 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
             return true
         } catch {
             let isCancelled = Task.isCancelled
-            if !isCancelled, !shutdown.isRequested || !error.isCancellation { failure = error }
+            let isStopping = shutdown.isRequested || core.client.scopes.isClosing
+            if !isCancelled, !isStopping || !error.isCancellation { failure = error }
             if let failure {
                 core.report(failure, "delivery \(delivery.count) of the item \(delivery.name) has failed")
                 onFailure?(delivery, failure)

@@ -131,7 +131,8 @@ struct CommandChannelTests {
                 }
             }
             task.fire(last)
-            _ = await last.result
+            let error = await #expect(throws: ZooKeeperError.self) { try await last.value }
+            #expect(error?.code == .cancelled)
             let status = try #require(try await console.status(of: 0))
             #expect(status.acknowledged.map(\.result?.text) == (isExplicit ? ["in the end"] : []))
         }

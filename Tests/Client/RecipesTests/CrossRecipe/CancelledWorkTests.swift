@@ -37,8 +37,9 @@ struct CancelledWorkTests {
     }
 
     @Test(
-        "A cancelled closure that finishes its delivery removes the item without a failure", arguments: [true, false])
-    func explicitFinish(byClosing: Bool) async throws {
+        "A stopped consumer reports no failure, and removes its item only if the closure finishes the delivery",
+        arguments: [true, false], [true, false])
+    func explicitFinish(byClosing: Bool, finishes: Bool) async throws {
         try await Live.run { live in
             let (client, begun, failures) = (try await live.connect(), OneShot<Void>(), Shared(0))
             let jobs = DistributedQueue<String>(client, at: live.path + "/jobs")
@@ -46,14 +47,15 @@ struct CancelledWorkTests {
             let consumer = startTask {
                 try await jobs.consume(onFailure: { _, _ in failures.change { $0 += 1 } }) { delivery in
                     await Self.readRows(telling: begun)
-                    try await delivery.finish()
+                    if finishes { try await delivery.finish() }
                 }
             }
             try await begun.wait()
             if byClosing { await client.close() } else { consumer.cancel() }
             _ = await consumer.result
             await client.close()
-            #expect(try await DistributedQueue<String>(live.connect(), at: live.path + "/jobs").count() == 0)
+            let left = try await DistributedQueue<String>(live.connect(), at: live.path + "/jobs").count()
+            #expect(left == (finishes ? 0 : 1))
             #expect(failures.value == 0)
         }
     }

@@ -28,7 +28,8 @@ final class PausePoints: Sendable {
         let step: Int
         /// The replica whose tasks pass.
         let exempt: Int
-        /// The pause points by task. A new task can inherit the count of one that has ended, which only moves its step.
+        /// How many pause points each task has reached, by the task's hash value. If a new task has the hash value of
+        /// an ended task, it is merely held earlier.
         var steps: [Int: Int] = [:]
         let end = OneShot<Void>()
     }

@@ -13,6 +13,8 @@ struct PlannedFault: Equatable, Sendable {
     /// Draws a plan in which the kinds have the same proportions as in `kinds`, which must not be empty.
     static func plan(_ count: Int, of kinds: [TestEnsemble.ReplicaFault.Kind], seed: Int) -> [PlannedFault] {
         var random = SeededRandom(seed: UInt64(truncatingIfNeeded: seed))
+        // A short plan takes only the first kinds, which should differ between seeds.
+        let kinds = kinds.shuffled(using: &random)
         // Steps are drawn without replacement, so that a few freezes cover as many as possible.
         var steps: [Int?] = []
         return (0..<count).map { kinds[$0 % kinds.count] }.shuffled(using: &random).map { kind in

@@ -24,6 +24,8 @@ final class ServiceReplica: Sendable {
         client = try EnsembleClient(connectingTo: ensemble.connectString, options: options) { connection.makeRuntime() }
     }
 
+    var hasCrashed: Bool { state.withLock(\.hasCrashed) }
+
     /// Starts the service, and passes on an error that is not the result of stopping it.
     func start(
         _ service: @escaping @Sendable (EnsembleClient) async throws -> Void, at points: PausePoints,

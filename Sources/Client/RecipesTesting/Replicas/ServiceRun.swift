@@ -12,6 +12,10 @@ final class ServiceRun: Sendable {
         /// All replicas that have been started, by their numbers minus one.
         var replicas: [ServiceReplica] = []
         var faults: [TestEnsemble.ReplicaFault] = []
+        /// For each freeze beside other replicas, whether one of them has worked meanwhile.
+        var takeovers: [Bool] = []
+        /// What the log should say besides the faults.
+        var remarks: [String] = []
     }
 
     /// The longest time for which a frozen replica waits for the work of the other replicas.
@@ -43,6 +47,7 @@ final class ServiceRun: Sendable {
     }
 
     var faults: [TestEnsemble.ReplicaFault] { state.withLock(\.faults) }
+    var remarks: [String] { state.withLock(\.remarks) }
     private var replicas: [ServiceReplica] { state.withLock(\.replicas) }
 
     func perform(_ plan: [PlannedFault], on count: Int, settling: Duration) async throws {
@@ -52,6 +57,7 @@ final class ServiceRun: Sendable {
                 for fault in plan { try await inflict(fault, of: plan.count) }
                 // Even a run without faults must reach a pause point.
                 if points.count() == 0 { points.release(try await arrival(at: 1, needed: 0).replica) }
+                try requireTakeover()
                 try await realTime.sleep(for: settling)
             }
             group.addTask { [self] in throw try await replicaError.wait() }
@@ -65,6 +71,16 @@ final class ServiceRun: Sendable {
         guard var failure = error as? Failure else { throw error }
         failure.faults = faults
         throw failure
+    }
+
+    /// Throws if no freeze has let two replicas compete, because the run would then pass without having tested that.
+    private func requireTakeover() throws(Failure) {
+        let takeovers = state.withLock(\.takeovers)
+        guard !takeovers.isEmpty, !takeovers.contains(true) else { return }
+        let message =
+            "too few pause points: no other replica reached one within \(Self.takeoverLimit.wholeMilliseconds) ms of "
+            + "any freeze; build the recipes on the client that the closure receives, and shorten their delays"
+        throw Failure(message: message, replica: nil, underlying: nil)
     }
 
     // MARK: Replicas
@@ -89,6 +105,11 @@ final class ServiceRun: Sendable {
             // Tasks that the replica has left behind must have no effect after the run.
             points.crash(replica.number)
             guard !hasEnded else { continue }
+            // A service may retry a statement until it succeeds. Only the test keeps such a process alive after a crash.
+            if replica.hasCrashed {
+                state.withLock { $0.remarks.append("Replica \(replica.number) still runs code after its crash.") }
+                continue
+            }
             let message =
                 "replica \(replica.number) did not stop within \(patience.wholeMilliseconds) ms of its cancellation; "
                 + "look for a loop with `try?`, a `catch` that carries on, or a task that is not cancelled"
@@ -139,7 +160,8 @@ final class ServiceRun: Sendable {
             ? "all replicas returned" : "it reached none for \(patience.wholeMilliseconds) ms"
         let advice =
             seen == 0
-            ? "call pausePoint() around each statement, and not in a detached task" : "give the service more work"
+            ? "call pausePoint() around each statement, and not in a detached task"
+            : "give the service more work and shorter delays, and keep a majority of the servers running"
         let message =
             "too few pause points: the service reached \(seen), which sufficed for \(faults.count) of \(total) faults, "
             + "and then \(end); \(advice)"
@@ -152,7 +174,14 @@ final class ServiceRun: Sendable {
         do {
             if let step { points.setBarrier(at: step, except: replica.number) }
             try await expire(session)
-            try await letWork(replicas.filter { $0 !== replica })
+            if let hasWorked = try await letWork(replicas.filter { $0 !== replica }) {
+                state.withLock { state in
+                    state.takeovers.append(hasWorked)
+                    if !hasWorked {
+                        state.remarks.append("No other replica worked during fault \(state.faults.count).")
+                    }
+                }
+            }
             points.release(replica.number)
             for _ in 0..<Self.turnSlices {
                 let before = points.count(of: replica.number)
@@ -168,15 +197,18 @@ final class ServiceRun: Sendable {
     }
 
     /// Waits until replicas have worked for a while, or have stopped working.
-    private func letWork(_ others: [ServiceReplica]) async throws {
+    ///
+    /// - Returns: whether they have reached a pause point, or `nil` if they have all ended.
+    private func letWork(_ others: [ServiceReplica]) async throws -> Bool? {
         let (start, deadline) = (points.count(), realTime.now.advanced(by: Self.takeoverLimit))
         while others.contains(where: { $0.end.value == nil }) {
             let before = points.count()
             try await realTime.sleep(for: Self.idleLimit)
             let after = points.count()
-            if after > start, after == before || after - start >= Self.enoughWork { return }
-            if realTime.now >= deadline { return }
+            if after > start, after == before || after - start >= Self.enoughWork { return true }
+            if realTime.now >= deadline { return after > start }
         }
+        return nil
     }
 
     /// Ends a replica's session as the death of its process would.

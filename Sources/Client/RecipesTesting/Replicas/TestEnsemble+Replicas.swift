@@ -33,7 +33,8 @@ extension TestEnsemble {
     ///   - service: one replica. It must end when it is cancelled, and may return earlier.
     /// - Returns: the faults in the order in which they happened.
     /// - Throws: ``RunFailure`` if a replica throws or does not stop, or if the service reaches too few pause points;
-    ///   `badArguments`; `CancellationError`. The replicas have been stopped in every case.
+    ///   `unreachable` if the servers have no leader; `badArguments`; `CancellationError`. The replicas have been
+    ///   stopped in every case.
     @discardableResult
     public func run(
         replicas: Int, faults: Int, seed: Int,
@@ -49,8 +50,9 @@ extension TestEnsemble {
         }
         let run = try ServiceRun(on: self, options: options, patience: patience, service)
         defer {
-            let heading = "Seed \(seed) inflicted \(run.faults.count) of \(faults) faults on \(replicas) replicas."
-            log(([heading] + zip(1..., run.faults).map { "  \($0). \($1)" }).joined(separator: "\n"))
+            let heading = "Seed \(seed) inflicted \(run.faults.count) of \(faults) faults."
+            let list = zip(1..., run.faults).map { "  \($0). \($1)" }
+            log(([heading] + list + run.remarks).joined(separator: "\n"))
         }
         try await run.perform(PlannedFault.plan(faults, of: kinds, seed: seed), on: replicas, settling: settling)
         return run.faults

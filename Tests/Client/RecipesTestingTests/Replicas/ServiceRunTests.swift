@@ -19,6 +19,7 @@ struct ServiceRunTests {
         #expect(plan == PlannedFault.plan(10, of: [.freeze, .crash, .freeze, .deploy, .freeze], seed: -7))
         #expect(plan != PlannedFault.plan(10, of: [.freeze, .crash, .freeze, .deploy, .freeze], seed: 8))
         #expect([.freeze, .crash, .deploy].map { kind in plan.count { $0.kind == kind } } == [6, 2, 2])
+        #expect(Set((1...20).map { PlannedFault.plan(1, of: [.freeze, .crash], seed: $0)[0].kind }).count == 2)
     }
 
     @Test("A frozen holder wakes up after its session has expired, and finds its grant invalid")
@@ -131,6 +132,24 @@ struct ServiceRunTests {
                 }
             }
             #expect(failure.replica == nil && failure.message.hasPrefix("too few pause points"))
+        }
+    }
+
+    @Test("A run throws if no other replica works during any freeze, as when the lock belongs to another client")
+    func noTakeover() async throws {
+        try await withPatientEnsemble { servers in
+            let (lock, log) = (
+                DistributedLock(try await servers.connect(options: .patient), at: "/lock"), Heard<String>()
+            )
+            let failure = try await #require(throws: TestEnsemble.RunFailure.self) {
+                try await servers.run(
+                    replicas: 2, faults: 1, seed: 1, kinds: [.freeze], patience: Self.patience, log: log.put
+                ) { _ in
+                    try await lock.withLock { _ in while !Task.isCancelled { try await servers.pausePoint() } }
+                }
+            }
+            #expect(failure.replica == nil && failure.message.contains("no other replica"))
+            #expect(log.values.first?.hasSuffix("No other replica worked during fault 1.") == true)
         }
     }
 

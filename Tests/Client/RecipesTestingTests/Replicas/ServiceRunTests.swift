@@ -113,8 +113,11 @@ struct ServiceRunTests {
             let failure = try await #require(throws: TestEnsemble.RunFailure.self) {
                 try await servers.run(replicas: 1, faults: 0, seed: 1, patience: .milliseconds(50), log: { _ in }) {
                     _ in
-                    while (try? await servers.pausePoint()) != nil {}
-                    end.fire(())
+                    do {
+                        while true { try await servers.pausePoint() }
+                    } catch {
+                        end.fire(())
+                    }
                 }
             }
             #expect(failure.replica == 1 && failure.underlying == nil)

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import Foundation
 import Synchronization
 import TestFixtures
@@ -33,6 +34,22 @@ struct LocalQuorumTests {
         #expect(quorum.running == [] && quorum.leader == nil)
         #expect(!FileManager.default.fileExists(atPath: directory))
         await quorum.stop()
+    }
+
+    /// One flag decides whether a server flushes its files and whether its first epoch is 1.
+    @Test("Data or logs that are configured to lie elsewhere are not treated as temporary", arguments: [true, false])
+    func lastingDirectory(isOnlyLogs: Bool) async throws {
+        let lasting = try TemporaryDirectory(prefix: "lasting")
+        defer { lasting.remove() }
+        let quorum = try await LocalQuorum.start(servers: 1) {
+            $0.tolerateFreezes()
+            if isOnlyLogs { $0.separateLogDirectory = lasting.path } else { $0.dataDirectory = lasting.path }
+        }
+        let stat = try? await withZooKeeperClient(connectedTo: quorum.connectString) { client in
+            try await client.exists(client.create("/a").path)
+        }
+        await quorum.stop()
+        #expect(try #require(stat).czxid.epoch > 1)
     }
 
     @Test("A local quorum of one server elects that server, and keeps its data across a restart")

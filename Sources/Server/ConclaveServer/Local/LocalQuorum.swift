@@ -231,8 +231,12 @@ public final class LocalQuorum: Sendable {
             hooks.sockets = try Self.sockets(member)
             hooks.onRole = { [shared] role in shared.set(role, of: id) }
             hooks.severed = severed
-            hooks.isDataTemporary = temporary != nil
-            let server = try await ZooKeeperServer.start(configuration(member), hooks)
+            let configuration = configuration(member)
+            // `configure` may have moved the data to a directory that outlasts the quorum.
+            hooks.isDataTemporary =
+                temporary != nil && configuration.dataDirectory == member.directory
+                && configuration.logDirectory == member.directory
+            let server = try await ZooKeeperServer.start(configuration, hooks)
             let isLate = shared.change { state in
                 state.change(id) { $0.phase = .running(server) }
                 return state.isStopped

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 // A thread that asks for no stack size gets 512 KiB, as the threads of Swift's pool do on macOS.
@@ -31,6 +32,13 @@ int fsync(int file) {
 }
 
 int fdatasync(int file) { return fsync(file); }
+
+// The processor time of another process cannot be read.
+int clock_getcpuclockid(pid_t process, clockid_t *clock) {
+    (void)process;
+    (void)clock;
+    return ENOSYS;
+}
 
 // /proc says nothing about other processes. It keeps this process's threads, because Swift's runtime reads them.
 int open(const char *path, int flags, ...) {

@@ -4,7 +4,10 @@ import Foundation
 enum AdminWord {
     /// Returns one whole number from the answer to `mntr`, or `nil` if the server does not tell it.
     static func metric(_ name: String, port: UInt16) -> Int? {
-        let line = ask("mntr", port: port)?.split(separator: "\n").first { $0.hasPrefix(name + "\t") }
+        // A server on a busy machine may need more than one attempt.
+        var answer: String?
+        for _ in 0..<10 where answer == nil { answer = ask("mntr", port: port) }
+        let line = answer?.split(separator: "\n").first { $0.hasPrefix(name + "\t") }
         return line.flatMap { Int($0.dropFirst(name.count + 1)) }
     }
 

@@ -66,7 +66,7 @@ extension BenchCase {
         var engine = try target.engine(seconds: max(2, target.arguments.measuredSeconds))
         engine.rate = max(1, Double(sessions) / 10)
         let measurement = try IdleSessions(engine: engine, count: sessions).run()
-        guard let after = measurement.residentBytes else { throw Unmeasurable("the memory of these servers") }
+        guard let after = measurement.residentBytes else { throw target.group.lack(of: "the memory of these servers") }
         var details = measurement.values
         details["cpu_percent"] = measurement.serverProcessorSeconds.map { $0 / measurement.seconds * 100 }
         return Sample(
@@ -76,7 +76,7 @@ extension BenchCase {
 
     private static func resident(_ target: Target) throws -> Int {
         guard let bytes = target.group.processes?.residentBytes() else {
-            throw Unmeasurable("the memory of these servers")
+            throw target.group.lack(of: "the memory of these servers")
         }
         return bytes
     }

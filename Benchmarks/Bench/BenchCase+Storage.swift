@@ -16,7 +16,7 @@ extension BenchCase {
                 let empty = fresh.group.processes?.residentBytes() ?? 0
                 let measurement = try Fill(engine: try fresh.engine(), nodes: nodes).run()
                 guard let written = fresh.group.processes?.storageBytes() else {
-                    throw Unmeasurable("what a process has written")
+                    throw fresh.group.lack(of: "what a process has written")
                 }
                 let files = try FileManager.default.contentsOfDirectory(
                     at: URL(fileURLWithPath: fresh.group.history(0)), includingPropertiesForKeys: nil)

@@ -9,13 +9,17 @@ enum KernelCounts {
     /// Returns how often the threads of each name have blocked so far. The entry "preempted" counts how often any
     /// thread has lost its processor.
     static func contextSwitches(of server: ServerProcess) throws -> [String: Int] {
+        let lack = Unmeasurable("the context switches of other processes")
+        guard FileManager.default.fileExists(atPath: "/proc/self") else { throw lack }
         let files = try server.pids.flatMap { pid in
             try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task").map {
                 "/proc/\(pid)/task/\($0)/status"
             }
         }
         // A thread may have ended meanwhile.
-        return contextSwitches(in: files.compactMap { try? String(contentsOfFile: $0, encoding: .utf8) }.joined())
+        let statuses = files.compactMap { try? String(contentsOfFile: $0, encoding: .utf8) }
+        guard !statuses.isEmpty else { throw lack }
+        return contextSwitches(in: statuses.joined())
     }
 
     /// Source: proc_pid_status(5).

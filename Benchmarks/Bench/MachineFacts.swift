@@ -11,7 +11,7 @@ enum MachineFacts {
             processor: processorName ?? host.architecture, processors: ProcessInfo.processInfo.activeProcessorCount,
             memoryMB: host.totalMemoryBytes / 1_000_000,
             system: "\(host.operatingSystem) \(host.release) \(host.architecture)",
-            flush: flushName, freeShare: freeShare(), syncMicroseconds: Figure.median(syncs.appending) ?? 0,
+            flush: syncs.call, freeShare: freeShare(), syncMicroseconds: Figure.median(syncs.appending) ?? 0,
             syncP99Microseconds: syncs.appending[syncs.appending.count * 99 / 100],
             overwriteMicroseconds: Figure.median(syncs.overwriting),
             pingPongMicroseconds: try pingPongMicroseconds())
@@ -29,12 +29,6 @@ enum MachineFacts {
         return line?.split(separator: ":").last.map { $0.trimmingCharacters(in: .whitespaces) }
         #endif
     }
-
-    #if canImport(Darwin)
-    private static let flushName = "F_FULLFSYNC"
-    #else
-    private static let flushName = "fdatasync"
-    #endif
 
     /// Keeps one thread for each processor busy for half a second, and returns the share of that time for which the
     /// threads ran. The load average would still include the build that has just ended.
@@ -72,8 +66,8 @@ enum MachineFacts {
     }
 
     /// Returns the sorted times of 4 KiB writes with a flush, both for appending to a file and for overwriting its
-    /// existing space.
-    private static func syncs(in folder: String) throws -> (appending: [Double], overwriting: [Double]) {
+    /// existing space, and the name of the call that flushes.
+    private static func syncs(in folder: String) throws -> (appending: [Double], overwriting: [Double], call: String) {
         let path = folder + "/disk"
         let file = open(path, O_RDWR | O_CREAT | O_TRUNC, 0o600)
         guard file >= 0 else { throw LoadError("\(path) cannot be made: the disk was not measured") }
@@ -83,13 +77,15 @@ enum MachineFacts {
         }
         let page = [UInt8](repeating: 1, count: 4096)
         let count = 200
-        func sync() {
-            #if canImport(Darwin)
-            _ = fcntl(file, F_FULLFSYNC)
-            #else
-            fdatasync(file)
-            #endif
-        }
+        #if canImport(Darwin)
+        // Some file systems refuse F_FULLFSYNC, and the servers then use fsync(2) too.
+        let isFull = fcntl(file, F_FULLFSYNC) == 0
+        let call = isFull ? "F_FULLFSYNC" : "fsync"
+        func sync() { _ = isFull ? fcntl(file, F_FULLFSYNC) : fsync(file) }
+        #else
+        let call = "fdatasync"
+        func sync() { fdatasync(file) }
+        #endif
         let appending = times(of: count) { _ in
             _ = write(file, page, page.count)
             sync()
@@ -98,7 +94,7 @@ enum MachineFacts {
             _ = pwrite(file, page, page.count, off_t(index * page.count))
             sync()
         }
-        return (appending, overwriting)
+        return (appending, overwriting, call)
     }
 
     private static func pingPongMicroseconds() throws -> Double {

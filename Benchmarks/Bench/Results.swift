@@ -63,8 +63,8 @@ struct Results: Codable, Sendable {
         var sentences: [String] = []
         if let share = machine.freeShare, share < 0.75 {
             sentences.append(
-                "The machine was busy: other work left only \(Int(share * 100))% of its processors, so all figures are "
-                    + "worse than the machine allows.")
+                "The machine was busy, or limits this program: only \(Int(share * 100))% of its processors were "
+                    + "available, so the times and rates are worse than the machine allows.")
         }
         // Servers elsewhere do not use this drive.
         if settings.hosts == nil, machine.syncMicroseconds >= 2_000 {

@@ -200,9 +200,7 @@ final class ServerGroup {
         let deadline = Date(timeIntervalSinceNow: 120)
         for member in members {
             while true {
-                if let process = member.process, !process.isRunning {
-                    throw LoadError("server \(member.id) of \(kind) ended: \(lastWords(member.id - 1))")
-                }
+                if let death = death(of: member) { throw death }
                 let (question, answer) = kind == .redis ? ("PING\r\nQUIT\r\n", "+PONG") : ("srvr", "Mode: ")
                 if AdminWord.ask(question, port: member.clientPort)?.contains(answer) == true { break }
                 guard Date() < deadline else {
@@ -211,6 +209,14 @@ final class ServerGroup {
                 usleep(20_000)
             }
         }
+    }
+
+    /// Returns the error for a figure that could not be read. If a server has ended, that is a failure of the case.
+    func lack(of subject: String) -> any Error { members.lazy.compactMap(death).first ?? Unmeasurable(subject) }
+
+    private func death(of member: Member) -> LoadError? {
+        guard member.process?.isRunning == false else { return nil }
+        return LoadError("server \(member.id) of \(kind) ended: \(lastWords(member.id - 1))")
     }
 
     /// Returns the index of the leader, or of the standalone server.

@@ -35,9 +35,8 @@ int fdatasync(int file) { return fsync(file); }
 
 // The processor time of another process cannot be read.
 int clock_getcpuclockid(pid_t process, clockid_t *clock) {
-    (void)process;
-    (void)clock;
-    return ENOSYS;
+    *clock = CLOCK_PROCESS_CPUTIME_ID;
+    return process == 0 || process == getpid() ? 0 : ENOSYS;
 }
 
 // /proc says nothing about other processes. It keeps this process's threads, because Swift's runtime reads them.

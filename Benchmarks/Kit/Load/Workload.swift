@@ -28,18 +28,22 @@ enum LoadTree {
     static let root = "/conclave-load"
 
     static func ensure(_ path: String, _ lane: LoadConnection, data: [UInt8] = []) throws {
-        let (error, _) = try lane.call(Frames.create(path, data))
-        guard error == 0 || error == -110 else { throw LoadError("create \(path): error \(error)") }
+        try check(lane.call(Frames.create(path, data)).error, creating: path)
     }
 
     /// Creates the root and `count` nodes below `name`, and returns the paths of those nodes.
     static func nodes(_ name: String, _ count: Int, _ lane: LoadConnection, bytes: Int = 100) throws -> [String] {
         try ensure(root, lane)
         try ensure("\(root)/\(name)", lane)
-        return try (0..<count).map { number in
-            let path = "\(root)/\(name)/n\(number)"
-            try ensure(path, lane, data: Frames.value(bytes))
-            return path
-        }
+        let paths = (0..<count).map { "\(root)/\(name)/n\($0)" }
+        // The requests are sent together, because one by one each would wait for a flush of its own.
+        let errors = try lane.call(paths.map { Frames.make(Frames.create($0, Frames.value(bytes))) })
+        for (path, error) in zip(paths, errors) { try check(error, creating: path) }
+        return paths
+    }
+
+    private static func check(_ error: Int32, creating path: String) throws {
+        // The error `nodeExists` (-110) means that an earlier case has made the node.
+        guard error == 0 || error == -110 else { throw LoadError("create \(path): error \(error)") }
     }
 }

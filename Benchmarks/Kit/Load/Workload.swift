@@ -27,8 +27,8 @@ extension Workload {
 enum LoadTree {
     static let root = "/conclave-load"
 
-    static func ensure(_ path: String, _ lane: LoadConnection, data: [UInt8] = []) throws {
-        try check(lane.call(Frames.create(path, data)).error, creating: path)
+    static func ensure(_ path: String, _ lane: LoadConnection) throws {
+        try check(lane.call(Frames.create(path, [])).error, creating: path)
     }
 
     /// Creates the root and `count` nodes below `name`, and returns the paths of those nodes.

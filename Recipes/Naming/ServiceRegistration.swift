@@ -58,10 +58,16 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             instance = changed
         }
         let client = keeper.client
-        guard isRegistered, let stat = try await client.exists(path), stat.ephemeralOwner == client.sessionID else {
-            throw ZooKeeperError(.noNode, path: path, message: "the instance is not currently registered")
+        while isRegistered, let stat = try await client.exists(path), stat.ephemeralOwner == client.sessionID {
+            do throws(ZooKeeperError) {
+                try await client.setData(at: path, to: keeper.payload, version: stat.version)
+                return
+            } catch {
+                // Another update, or the task that recreates the node, may have written since the check.
+                guard error.code == .badVersion else { throw error }
+            }
         }
-        try await client.setData(at: path, to: keeper.payload, version: stat.version)
+        throw ZooKeeperError(.noNode, path: path, message: "the instance is not currently registered")
     }
 
     /// Ends the registration and waits until the node is deleted. If the connection is lost first, returns and deletes

@@ -15,6 +15,20 @@ struct ServiceDiscoveryTests {
         ServiceInstance(service: "orders", id: id, address: "10.0.0.7", port: 80, metadata: Place(zone: zone))
     }
 
+    @Test("Concurrent updates of a registration all succeed, and the node gets all their changes")
+    func concurrentUpdates() async throws {
+        try await Live.run { live in
+            let services = Services<Place>(try await live.connect(), at: live.path)
+            try await services.withRegistration(Self.instance("1")) { registration in
+                let other = startTask { try await registration.update { $0.port = 81 } }
+                try await registration.update { $0.isEnabled = false }
+                try await other.value
+                let found = try #require(try await services.instances(of: "orders").first)
+                #expect(found.port == 81 && !found.isEnabled)
+            }
+        }
+    }
+
     @Test("A registered service instance is found with its metadata and can be updated, until it is released")
     func register() async throws {
         try await Live.run { live in

@@ -130,13 +130,7 @@ package struct SessionMachine: Sendable {
     package var currentLink: UInt32 { link }
 
     /// Moves the pending output into `buffer`, and reuses the old storage of `buffer` for later output.
-    package mutating func takeOutput(into buffer: inout [UInt8]) {
-        // Append the ping confirmation request after all other pending requests.
-        if isEstablished, keepAlive.takeConfirmationRequest() {
-            requests.write(xid: ReservedXid.confirmation, PingConfirmation.question)
-        }
-        requests.takeOutput(into: &buffer)
-    }
+    package mutating func takeOutput(into buffer: inout [UInt8]) { requests.takeOutput(into: &buffer) }
 
     /// The reason why the session ended, or `nil` if it has not ended.
     package var end: SessionEnd? {
@@ -149,6 +143,9 @@ package struct SessionMachine: Sendable {
     /// Whether the most recent server has given a ``PingConfirmation``, so that each ping reply extends the hold window
     /// immediately.
     package var confirmsPings: Bool { hold.isConfirming }
+
+    /// Whether ``confirmsPings`` is still undecided on this connection. The reply to any request decides it.
+    package var awaitsConfirmation: Bool { keepAlive.awaitsConfirmation }
 
     /// The number of registered watchers.
     package var watcherCount: Int { watches.count }
@@ -451,15 +448,19 @@ package struct SessionMachine: Sendable {
         isLatest: Bool = false, now: Instant
     ) throws(RequestFailure) -> RequestID {
         if let refusal { throw refusal }
+        if isEstablished { askForConfirmation() }
         let id = try requests.submit(
             request, for: purpose, interest, isLatest: isLatest, isConnected: isEstablished, now: now)
-        if isEstablished { noteSent(request.operation, interest) }
+        if isEstablished, let interest { watches.expect(interest) }
         return id
     }
 
-    private mutating func noteSent(_ operation: OperationCode, _ interest: WatchInterest?) {
-        if let interest { watches.expect(interest) }
-        if operation.reachesLeader { keepAlive.sentProof() }
+    /// Sends the ``PingConfirmation`` request ahead of the connection's first request or ping, so that the client knows
+    /// its server when that request is answered. It must not be sent earlier, because some servers close the session of
+    /// a client that sends a request before it has authenticated.
+    private mutating func askForConfirmation() {
+        guard keepAlive.takeConfirmationRequest() else { return }
+        requests.write(xid: ReservedXid.confirmation, PingConfirmation.question)
     }
 
     /// Asks the server to remove a watch that has no watchers left. Server-side watches end with the connection, so a
@@ -552,7 +553,7 @@ package struct SessionMachine: Sendable {
         wasEstablished = true
         journal.established(status, at: servers.current)
         journal.granted(timeoutMilliseconds: timeoutMilliseconds, insteadOf: askedTimeout)
-        keepAlive.established(wantsConfirmation: !readOnly && hold.asksForConfirmation, now: now)
+        keepAlive.established(wantsConfirmation: !readOnly, now: now)
         restoreSessionState(now: now)
     }
 
@@ -560,8 +561,10 @@ package struct SessionMachine: Sendable {
     /// no request runs with fewer permissions and that no watch misses an event.
     private mutating func restoreSessionState(now: Instant) {
         for credential in authentication.sendAll() { writeAuthentication(credential) }
-        for chunk in watches.rearm(since: lastZxidAnswered) { arm(chunk) }
-        while let sent = requests.sendQueued(now: now) { noteSent(sent.operation, sent.interest) }
+        let chunks = watches.rearm(since: lastZxidAnswered)
+        if !chunks.isEmpty || requests.hasQueued { askForConfirmation() }
+        for chunk in chunks { arm(chunk) }
+        while let sent = requests.sendQueued(now: now) { if let interest = sent.interest { watches.expect(interest) } }
     }
 
     /// Asks the server to restore the watches in `chunk`.
@@ -941,6 +944,7 @@ package struct SessionMachine: Sendable {
         }
         if now >= requests.answerDeadline { return dropConnection("a request was not answered in time", now: now) }
         if now >= keepAlive.pingDeadline {
+            askForConfirmation()
             requests.write(xid: ReservedXid.ping, .ping)
             keepAlive.sentPing(now: now)
         }

@@ -10,17 +10,18 @@ import Testing
 
     // MARK: The ping confirmation request
 
-    @Test("The client asks once per connection whether the server confirms pings, after the first ping or write")
-    func question() throws {
-        var talk = try Conversation()
+    @Test(
+        "The client asks once per connection whether the server confirms pings, ahead of its first request or ping",
+        arguments: [nil, Int64(450)])
+    func question(margin: Int64?) throws {
+        var talk = try Conversation("a:1", { $0.holdMarginMilliseconds = margin })
         talk.establish()
+        #expect(talk.requests().isEmpty && talk.questions == 0)
         try talk.submit(.getData(path: "/a", watch: false))
-        #expect(talk.requests().count == 1 && talk.questions == 0)
         try talk.submit(.delete(path: "/a", version: -1))
-        try talk.submit(.delete(path: "/b", version: -1))
         var bytes: [UInt8] = []
         talk.machine.takeOutput(into: &bytes)
-        #expect(talk.xids(bytes) == [2, 3, ReservedXid.confirmation])
+        #expect(talk.xids(bytes) == [ReservedXid.confirmation, 1, 2])
         try talk.submit(.delete(path: "/c", version: -1))
         _ = talk.requests()
         #expect(talk.questions == 0)
@@ -31,7 +32,8 @@ import Testing
         #expect(talk.questions == 1)
     }
 
-    @Test("A client that is closing, read-only or has holdMargin set never asks whether pings may extend its locks")
+    @Test(
+        "A closing or read-only client never asks whether pings may extend its locks, and a set margin needs no answer")
     func noQuestion() throws {
         var talk = try Conversation()
         talk.establish()
@@ -46,7 +48,7 @@ import Testing
         talk = try Conversation("a:1", { $0.holdMarginMilliseconds = 450 })
         talk.establish()
         talk.pass(2_000)
-        #expect(talk.requests().count == 1 && talk.questions == 0)
+        #expect(talk.requests().count == 1 && talk.questions == 1)
         talk.reply(ReservedXid.ping)
         #expect(talk.machine.validUntil == end(from: 3_000))
     }

@@ -28,7 +28,7 @@ import Testing
             let after = try talk.submit(.sync(path: "/"))
             let frames = talk.frames()
             talk.reply(1, .path("/"), to: .sync)
-            talk.refuse(2, SizeRefusal(bytes: frames[1].count, limit: 100_000))
+            talk.refuse(2, SizeRefusal(bytes: frames.map(\.count).max() ?? 0, limit: 100_000))
             talk.reply(3, .path("/"), to: .sync)
             let actions = talk.actions()
             #expect(actions.first == .complete(before, .reply(.path("/"))))

@@ -21,6 +21,9 @@ extension ZooKeeperClient {
     /// Whether ``validUntil`` counts from the last answered ping, as on Conclave's servers.
     package var confirmsPings: Bool { driver.state.withLock { $0.machine.confirmsPings } }
 
+    /// Whether ``confirmsPings`` is still undecided on this connection. The reply to any request decides it.
+    package var awaitsConfirmation: Bool { driver.state.withLock { $0.machine.awaitsConfirmation } }
+
     /// Whether the session is certain to be alive now, because ``validUntil`` is in the future.
     public var isHolding: Bool { driver.runtime.sessionNow < driver.validUntil }
 

@@ -60,10 +60,6 @@ package struct HoldWindow: Equatable, Sendable {
     /// is longer than the default of 3 s.
     package static func halfTick(timeoutMilliseconds: Int64) -> Int64 { min(timeoutMilliseconds / 4, 2_000) }
 
-    /// Whether the client should ask the server for a ``PingConfirmation``. A user-defined margin makes that
-    /// unnecessary.
-    var asksForConfirmation: Bool { chosenMargin == nil }
-
     /// Records that the session has a new connection, whose server is not yet known to confirm pings.
     package mutating func connected(timeoutMilliseconds: Int32) {
         self.timeoutMilliseconds = Int64(timeoutMilliseconds)

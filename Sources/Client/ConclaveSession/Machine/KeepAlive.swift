@@ -4,7 +4,7 @@ import ConclaveCore
 /// session as expired.
 struct KeepAlive: Sendable {
     /// The progress of the ``PingConfirmation`` request, which is sent at most once per connection.
-    private enum Confirmation { case none, wanted, due, asked }
+    private enum Confirmation { case none, wanted, asked }
 
     /// The maximum number of unanswered pings.
     private static var pingLimit: Int { 8 }
@@ -74,10 +74,6 @@ struct KeepAlive: Sendable {
         if isEstablished { lastHeardAt = now }
     }
 
-    /// Schedules the ``PingConfirmation`` request once the first ping or write is sent. The confirmation is not needed
-    /// earlier, and some servers close the session of a client that sends a request before it has authenticated.
-    mutating func sentProof() { if confirmation == .wanted { confirmation = .due } }
-
     /// Postpones the next ping after the reply to a write has shown that the session is alive. Merely sending a write
     /// must not postpone it: a stream of writes that are rejected or wait for a slow disk would then suppress all
     /// pings.
@@ -86,15 +82,16 @@ struct KeepAlive: Sendable {
     mutating func sentPing(now: Instant) {
         pings.append(now)
         lastProofSentAt = now
-        sentProof()
     }
 
     /// Removes the oldest unanswered ping and returns its send time, or `nil` if no ping is outstanding.
     mutating func pingAnswered() -> Instant? { pings.isEmpty ? nil : pings.removeFirst() }
 
-    /// Returns `true`, once, when the ``PingConfirmation`` request is due to be sent.
+    var awaitsConfirmation: Bool { confirmation != .none }
+
+    /// Returns `true` once on each connection that needs the ``PingConfirmation`` request.
     mutating func takeConfirmationRequest() -> Bool {
-        guard confirmation == .due else { return false }
+        guard confirmation == .wanted else { return false }
         confirmation = .asked
         return true
     }

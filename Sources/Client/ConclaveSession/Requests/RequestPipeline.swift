@@ -36,6 +36,9 @@ struct RequestPipeline: Sendable {
 
     var hasOutput: Bool { output.count > 0 }
 
+    /// Whether a request waits for a connection.
+    var hasQueued: Bool { queuedBytes > 0 }
+
     mutating func takeOutput(into buffer: inout [UInt8]) {
         buffer.removeAll(keepingCapacity: true)
         swap(&buffer, &output.bytes)

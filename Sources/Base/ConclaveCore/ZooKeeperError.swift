@@ -196,7 +196,9 @@ extension ZooKeeperError.Code: CustomStringConvertible {
         .connectionLoss: ("ConnectionLoss", "the connection was lost; the outcome is unknown"),
         .marshallingError: ("MarshallingError", "a message could not be encoded or decoded"),
         .unimplemented: (
-            "Unimplemented", "the server does not support this operation; if it has a TTL, set extendedTypesEnabled"
+            "Unimplemented",
+            "the server does not support this operation; if it has a TTL, set extendedTypesEnabled, and otherwise "
+                + "check that the server is Apache ZooKeeper 3.6 or later"
         ),
         .operationTimeout: ("OperationTimeout", "no answer in time; the outcome is unknown"),
         .badArguments: ("BadArguments", "the arguments are not valid"),

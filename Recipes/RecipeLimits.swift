@@ -69,7 +69,7 @@ package enum RecipeLimits {
     package static let spread = Limit(
         "items over which takers spread", 512, .items,
         beyond: "Consumers collide more often, and then try another item.",
-        reason: "An item may be overtaken by this many later items.")
+        reason: "An item is usually overtaken by fewer items than this.")
 
     package static let marks = Limit(
         "marks kept by a client for its next puts and takes", 64, .nodes,

@@ -18,7 +18,7 @@ import RecipeLayouts
 ///   finishes it: at least once, and to one consumer at a time as long as that consumer's session lives.
 /// - **Order**: a single client takes items in the order in which they were put. When clients compete for the same
 ///   item, they reduce conflicts by choosing at random among up to 512 items at the front of the queue, so an item may
-///   be overtaken by about that many others.
+///   be overtaken, usually by fewer than 512 others.
 /// - **Layout**: `<path>/qn-<n>`, or Curator's or kazoo's names; items of all three layouts can be taken.
 ///   `<path>-state` holds the claims and the waiting clients, and `<path>-dead` the dead letters.
 /// - **Cancellation** and deadlines end a wait, even without a connection. If a transaction has been sent, the call

@@ -24,16 +24,6 @@ extension QueuePart {
         client.report(error, of: "queue", at: settings.path, consequence())
     }
 
-    /// Joins a first-in, first-out line of waiters, and returns on reaching its head. Only the head watches the queue,
-    /// so a change wakes one client.
-    func waitForTurn(at path: String) async throws(ZooKeeperError) -> Hold {
-        let line = Contenders(client, at: path, identity: settings.identity, acl: settings.acl)
-        guard let hold = try await line.acquire(.lock, patience: .wait, deadline: .never, as: nil) else {
-            preconditionFailure("an acquire without a deadline returned no hold and no error")
-        }
-        return hold
-    }
-
     /// Waits for a connection if there is none. Callers do this before they send a transaction, because until then a
     /// cancellation can take effect at once.
     func awaitConnection() async throws(ZooKeeperError) {

@@ -17,7 +17,7 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
         -> [DrawnItem<Item>]
     {
         while true {
-            let candidates = try await reader.draw(upTo: count, claims: claims, from: snapshot)
+            let candidates = try await reader.draw(upTo: count, from: snapshot)
             let drawn = try await deliverable(candidates, claims: claims)
             if candidates.isEmpty || !drawn.isEmpty { return drawn }
         }

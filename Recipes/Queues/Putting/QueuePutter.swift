@@ -101,12 +101,15 @@ final class QueuePutter: QueuePart {
     ) async throws(ZooKeeperError) -> Bool {
         if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
         guard waits else { return false }
-        // Only the first waiting producer watches the queue. Each of the others watches its predecessor.
-        let place = try await waitForTurn(at: nodes.putters)
-        defer { place.abandon() }
-        repeat {
+        let line = QueueLine(at: nodes.putters, of: self)
+        defer { line.leave() }
+        func tryAgain() async throws(ZooKeeperError) -> Bool? {
+            try await putIfRoom(creates, waitsForPuts: true, expiry) ? true : nil
+        }
+        while try await line.waitForHead(orUntil: tryAgain) == nil {
             try await waitForRoom(for: creates.count)
-        } while try await !putIfRoom(creates, waitsForPuts: true, expiry)
+            if try await tryAgain() != nil { break }
+        }
         return true
     }
 
@@ -210,7 +213,7 @@ final class QueuePutter: QueuePart {
         // If the watch has ended, return; the next call of `waitForRoom` sets a new one.
         while (try? watch.takeUnread()) != nil, try await count() > most {
             watch.whenUnread(attempt.waker)
-            _ = try await attempt.wait(upTo: QueueListing.recheck)
+            _ = try await attempt.wait(upTo: FullListing.recheck)
         }
     }
 }

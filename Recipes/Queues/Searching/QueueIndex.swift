@@ -1,28 +1,6 @@
 import ConclaveClient
 import ConclaveCore
 
-/// The names of a queue's first items, in queue order.
-struct QueueHead: Sendable {
-    var names: [QueueItemName]
-    /// Whether the queue has more items than `names` holds.
-    var isTruncated = false
-    /// Whether the server has left out the claimed items. Another such listing is then cheap.
-    var isOnlyFree = false
-}
-
-extension QueueHead {
-    init(_ children: [String], ordering: QueueOrdering) {
-        self.init(names: children.compactMap { QueueItemName($0, ordering: ordering) }.sorted())
-    }
-
-    /// Parses the reply to a request for `count` free items, which other servers answer with all children.
-    init(_ children: Children, free count: Int) {
-        self.init(children.names, ordering: .arrival)
-        isOnlyFree = children.names.count < children.stat.numChildren
-        isTruncated = isOnlyFree && children.names.count == count
-    }
-}
-
 /// The sorted names of a queue's items, built from one listing and kept current by watch events.
 ///
 /// Events may be older than the listing. The last event for a name decides whether that item exists.

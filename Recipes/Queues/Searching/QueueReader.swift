@@ -20,13 +20,18 @@ final class QueueReader: QueuePart {
 
     let client: ZooKeeperClient
     let settings: QueueSettings
-    let listing: QueueListing
+    private let listing: FullListing
     private let state: Mutex<State>
 
     init(_ client: ZooKeeperClient, _ settings: QueueSettings) {
         (self.client, self.settings) = (client, settings)
-        listing = QueueListing(at: settings.path, ordering: settings.ordering)
+        listing = FullListing(client, settings)
         state = Mutex(State(window: QueueWindow(ordering: settings.ordering), random: RuntimeRandom(client.runtime)))
+    }
+
+    /// Where the names of items come from on the current connection.
+    var source: any QueueSource {
+        settings.ordering == .arrival && client.confirmsPings ? HintedListing(fallback: listing) : listing
     }
 
     /// How many draws have begun.
@@ -49,12 +54,8 @@ final class QueueReader: QueuePart {
     /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
     /// item is free.
     ///
-    /// - Parameters:
-    ///   - claims: whether the caller will claim the items. If so, the search skips claimed items before it reads them.
-    ///   - snapshot: the listing that ended the caller's wait. The search uses it in place of its first listing.
-    func draw(upTo count: Int, claims: Bool, from snapshot: QueueSnapshot?) async throws(ZooKeeperError)
-        -> [QueueCandidate]
-    {
+    /// - Parameter snapshot: the listing that ended the caller's wait. The search uses it in place of its first listing.
+    func draw(upTo count: Int, from snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> [QueueCandidate] {
         try await awaitConnection()
         let wanted = min(count, QueueWindow.chunkLimit)
         let earlier = state.withLock { state in
@@ -71,7 +72,7 @@ final class QueueReader: QueuePart {
         while true {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             guard candidates.isEmpty else { return candidates }
-            let (number, hasFound) = try await readAhead(claims: claims, snapshot.take())
+            let (number, hasFound) = try await readAhead(snapshot.take())
             // A search that began before this call may have missed items put since then, so it does not prove the
             // queue empty.
             guard hasFound || number <= earlier else { return [] }
@@ -82,17 +83,15 @@ final class QueueReader: QueuePart {
     /// Starts a search for free items, or joins the search in progress, and waits for its result.
     ///
     /// - Returns: the serial number of the search, and whether it found a free item.
-    private func readAhead(
-        claims: Bool, _ snapshot: QueueSnapshot?
-    ) async throws(ZooKeeperError) -> (Int, Bool) {
-        var seen: QueueSnapshot?
+    private func readAhead(_ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> (Int, Bool) {
+        var seen: QueueHead?
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
             if state.incarnation == nil { state.window.reset() }
             // Reuse the caller's listing only if no other draw has begun since. Such a draw may share this search, and
             // needs a listing made after its own start.
-            if snapshot?.draws == state.draws - 1 { seen = snapshot }
+            if snapshot?.draws == state.draws - 1 { seen = snapshot?.free }
             var random = state.random
             let search = state.window.search(for: state.demand, using: &random)
             let shared = SharedSearch(number: state.window.searches)
@@ -102,7 +101,7 @@ final class QueueReader: QueuePart {
         if let search {
             // The search has its own task, so that cancelling one caller does not stop it for the other callers.
             Task(executorPreference: client.runtime.executor) { [self, seen] in
-                shared.outcome.fire(await run(search, seen, claims: claims, isFirst: isFirst))
+                shared.outcome.fire(await run(search, seen, isFirst: isFirst))
             }
         }
         // The wait throws only when the task is cancelled.
@@ -120,14 +119,14 @@ final class QueueReader: QueuePart {
     /// Runs a search, stores its results in the window, and returns whether it found a free item.
     ///
     /// - Parameter isFirst: whether the ``QueueIncarnation`` is still unknown. The queue's node must be watched
-    ///   before anything is read, so the search then discards the older `snapshot`.
-    private func run(
-        _ search: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool, isFirst: Bool
-    ) async -> Result<Bool, ZooKeeperError> {
+    ///   before anything is read, so the search then discards the older `head`.
+    private func run(_ search: QueueSearch, _ head: QueueHead?, isFirst: Bool) async -> Result<Bool, ZooKeeperError> {
         let request = isFirst ? await QueueIncarnation.Request(at: nodes.items, client) : nil
+        // On a new connection, the first reply tells the client which ``source`` it can use.
+        if settings.ordering == .arrival, client.awaitsConfirmation { _ = try? await request?.value() }
         let result: Result<QueueSearch, ZooKeeperError>
         do throws(ZooKeeperError) {
-            result = .success(try await complete(search, isFirst ? nil : snapshot, claims: claims))
+            result = .success(try await complete(search, isFirst ? nil : head))
         } catch {
             result = .failure(error)
         }
@@ -147,51 +146,28 @@ final class QueueReader: QueuePart {
 
     /// Reads items until a free one is found, trying cached names before it lists the queue. Lists the claims only when
     /// they can affect the result.
-    private func complete(
-        _ start: QueueSearch, _ snapshot: QueueSnapshot?, claims: Bool
-    ) async throws(ZooKeeperError) -> QueueSearch {
+    private func complete(_ start: QueueSearch, _ head: QueueHead?) async throws(ZooKeeperError) -> QueueSearch {
         let now = client.runtime.wallTime.milliseconds
-        var (search, knowsClaims) = (start, false)
-        if let snapshot {
-            search.list(snapshot.free)
-            search.learnFirst(snapshot.first)
-            knowsClaims = true
-        }
+        var search = start
+        if let head { search.list(head) }
         while search.found.isEmpty {
+            let names = search.next(now: now)
+            if names.isEmpty, search.hasListedAll { break }
             do throws(ZooKeeperError) {
-                let names = search.next(now: now)
-                if !names.isEmpty {
-                    search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
-                    // An item with version 0 was never delivered, so it cannot have a claim. An item that was listed as
-                    // free is simply tried, which fails if it has been claimed since.
-                    guard !knowsClaims, !search.isOnlyFree, search.found.contains(where: { $0.version != 0 }) else {
-                        continue
-                    }
+                if names.isEmpty {
+                    search.list(try await source.list(for: search))
                 } else {
-                    if search.hasListedAll { break }
-                    try await list(into: &search)
-                    knowsClaims = false
-                    guard claims, !search.isOnlyFree, !search.names.isEmpty else { continue }
+                    search.learn(try await client.dataOfMany(names.map(nodes.item)), at: names)
                 }
-                search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
-                knowsClaims = true
+                if search.needsClaims {
+                    search.exclude(Set(names: try await client.childrenIfPresent(of: nodes.claims)))
+                }
             } catch {
                 try await recover(from: error)
-                (search, knowsClaims) = (start, false)
+                search = start
             }
         }
         return search
-    }
-
-    private func list(into search: inout QueueSearch) async throws(ZooKeeperError) {
-        guard settings.ordering == .arrival else {
-            return search.list(try await listing.names(all: search.hasListed, with: client))
-        }
-        try await client.locals[HintDiscovery.self].run(before: nodes.items, client)
-        var pipeline = Pipeline(client)
-        let answer = pipeline.names(below: nodes.items, nodes.free(search.wanted.count, after: search.wanted.skip))
-        await pipeline.send()
-        if let children = try await answer.valueIfPresent() { search.list(wanted: children) } else { search.list([]) }
     }
 
     /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.

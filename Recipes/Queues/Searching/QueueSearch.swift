@@ -4,7 +4,6 @@ import ConclaveCore
 /// The state of a search for free items at the head of a queue: the names to read next, and the items found.
 ///
 /// The search begins with names cached from an earlier listing. If none of those items is free, the queue is listed.
-/// A Conclave server lists only a few free items of a FIFO queue, and other servers list all items.
 package struct QueueSearch: Sendable {
     /// The known names whose items have not been read yet, in queue order.
     package private(set) var names: [QueueItemName]
@@ -12,17 +11,19 @@ package struct QueueSearch: Sendable {
     package let size: Int
     /// How many items to skip at the head, so that concurrent consumers try different items. Only items of equal rank
     /// are skipped.
-    package private(set) var offset: Int
-    /// Which free items the next listing asks for.
-    var wanted = (count: 1, skip: 0)
-    /// Whether `names` come from a listing of free items; see ``QueueHead/isOnlyFree``.
-    var isOnlyFree = false
+    package let offset: Int
+    /// The range from which `offset` was picked.
+    var spread = 1
+    /// How many free items the next listing must show, if there are that many.
+    var wanted = 1
+    /// The constants of the last listing, or `nil` while the search uses cached names.
+    private(set) var tuning: QueueWindow.Tuning?
+    /// Whether the last listing covered the whole queue, and not only the head of a long one.
+    private(set) var hasListedAll = false
+    private var knowsClaims = false
     /// The names of items that the search must not read.
     package let excluded: Set<NodeName>
     private let ordering: QueueOrdering
-    package private(set) var hasListed = false
-    /// Whether the last listing covered the whole queue, and not only the head of a long one.
-    private(set) var hasListedAll = false
     /// The free items found so far.
     package private(set) var found: [QueueCandidate] = []
     /// The names whose read returned nothing, because the item is gone or this client may not read it.
@@ -31,33 +32,17 @@ package struct QueueSearch: Sendable {
     package init(
         names: [QueueItemName] = [], size: Int, offset: Int = 0, excluded: Set<NodeName> = [], ordering: QueueOrdering
     ) {
-        self.names = names
-        self.size = size
-        self.offset = offset
-        self.excluded = excluded
-        self.ordering = ordering
+        (self.names, self.size, self.offset, self.excluded, self.ordering) = (names, size, offset, excluded, ordering)
     }
 
-    /// Replaces the known names with a new listing of the queue's children.
-    package mutating func list(_ children: [String]) { list(QueueHead(children, ordering: ordering)) }
+    package var hasListed: Bool { tuning != nil }
 
-    mutating func list(_ head: QueueHead) {
-        (hasListed, hasListedAll, isOnlyFree) = (true, !head.isTruncated, head.isOnlyFree)
+    /// Replaces the known names with those of a new listing. The next listing asks for more, so that items which this
+    /// client cannot get do not hide the rest.
+    package mutating func list(_ head: QueueHead) {
         names = excluded.isEmpty ? head.names : head.names.filter { !excluded.contains($0.text) }
-    }
-
-    /// Takes the reply to a request for the ``wanted`` items. If none of them is usable, the next request asks for
-    /// more, so that items which this client cannot get do not hide the rest.
-    mutating func list(wanted children: Children) {
-        list(QueueHead(children, free: wanted.count))
-        if isOnlyFree { offset = 0 }
-        wanted.count *= 4
-    }
-
-    /// Records an item that was read together with the listing, provided that it is at the head of the queue.
-    mutating func learnFirst(_ item: (name: String, node: NodeData)?) {
-        guard let item, let first = names.first, first.text == item.name else { return }
-        learn([item.node], at: [names.removeFirst()])
+        (tuning, hasListedAll, knowsClaims, wanted) = (head.tuning, !head.isTruncated, head.excludesClaims, wanted * 4)
+        if let item = head.first, names.first?.text == item.name { learn([item.node], at: [names.removeFirst()]) }
     }
 
     /// Removes and returns the next names to read, starting up to `offset` items from the head. Only items with the
@@ -91,8 +76,13 @@ package struct QueueSearch: Sendable {
         }
     }
 
+    /// Whether an item that was found may be claimed. An item with version 0 was never delivered. An item that was
+    /// listed as free is simply tried, which fails if it has been claimed since.
+    var needsClaims: Bool { !knowsClaims && found.contains { $0.version != 0 } }
+
     /// Drops the items that consumers have claimed.
     package mutating func exclude(_ claimed: Set<NodeName>) {
+        knowsClaims = true
         names.removeAll { claimed.contains($0.text) }
         found.removeAll { claimed.contains($0.name.text) }
     }

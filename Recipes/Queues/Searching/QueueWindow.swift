@@ -6,6 +6,18 @@ import ConclaveCore
 /// head, which gives FIFO order. Every lost race widens the range from which the next start is picked at random, so
 /// that many consumers spread out instead of competing for the same item. Wins narrow the range again.
 package struct QueueWindow: Sendable {
+    /// The constants that depend on what a listing costs. Each ``QueueSource`` has its own.
+    struct Tuning: Equatable {
+        /// The factor by which a lost race widens the range.
+        let widening: Int
+        /// The fewest items to read at a time.
+        let smallestChunk: Int
+        /// The widest range at which cached names are tried before the queue is listed again.
+        let keepsNamesUpToSpread: Int
+        /// How many wins of one read count as a single race at most.
+        let itemsPerRace: Int
+    }
+
     package static var spreadLimit: Int { RecipeLimits.spread.value }
     package static var chunkLimit: Int { RecipeLimits.readAhead.value }
     /// The maximum number of bytes to read ahead, estimated from the sizes of the items read last.
@@ -19,8 +31,7 @@ package struct QueueWindow: Sendable {
 
     private let ordering: QueueOrdering
     private var names: [QueueItemName] = []
-    /// Whether listings show only free items, so that asking again is cheaper than trying stale names.
-    private var listsOnlyFree = false
+    private var tuning = FullListing.tuning
     private var candidates: ArraySlice<QueueCandidate> = []
     /// The items that `draw` has returned and whose take or claim has no outcome yet.
     private var inFlight: Set<NodeName> = []
@@ -64,19 +75,13 @@ package struct QueueWindow: Sendable {
         // In a priority queue, only a fresh listing shows which item comes first.
         let isFresh = ordering == .priority
         var search = QueueSearch(
-            names: isFresh || listsOnlyFree && spread > 1 ? [] : names.filter { !inFlight.contains($0.text) },
+            names: isFresh || spread > tuning.keepsNamesUpToSpread ? [] : names.filter { !inFlight.contains($0.text) },
             size: isFresh ? 1 : size(for: count),
             offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random), excluded: inFlight,
             ordering: ordering)
-        // A listing of free items always counts from the present head, where an item would linger if every start were
-        // equally likely. Squaring the offset favours early starts, and the last quarter of the range is left as a
-        // margin, so that an item is rarely overtaken by more items than the range holds.
-        let skip = search.offset * search.offset / spread * 3 / 4
         // A lone consumer's names do not go stale, so it lists enough for several reads.
-        search.wanted = (spread == 1 ? max(search.size, 8 * chunk) : search.size, skip)
-        // Items that are read together are won or lost together, and so they count as one race.
-        winsToNarrow = listsOnlyFree && spread > 1 ? 8 * min(count, search.size) : 8
-        search.isOnlyFree = listsOnlyFree
+        (search.wanted, search.spread) = (spread == 1 ? max(search.size, 8 * chunk) : search.size, spread)
+        winsToNarrow = spread == 1 ? 8 : 8 * min(count, search.size, tuning.itemsPerRace)
         return search
     }
 
@@ -89,9 +94,8 @@ package struct QueueWindow: Sendable {
 
     /// Stores the names and items that a search has found.
     package mutating func learn(_ search: QueueSearch) {
-        (origin, listsOnlyFree) = (searches, search.isOnlyFree)
-        names = ordering == .priority ? [] : search.names
-        if search.hasListed { names = Array(names.prefix(Self.nameLimit(of: names.count))) }
+        (origin, tuning) = (searches, search.tuning ?? tuning)
+        names = search.hasListed ? Array(search.names.prefix(Self.nameLimit(of: search.names.count))) : search.names
         candidates = search.found.filter { !inFlight.contains($0.name.text) }[...]
         if let largest = search.found.map(\.data.count).max() { itemBytes = largest }
         if search.found.isEmpty { unusable = search.unusable }
@@ -115,9 +119,8 @@ package struct QueueWindow: Sendable {
     package mutating func recordLoss(_ candidate: QueueCandidate) {
         inFlight.remove(NodeName(candidate.name.text))
         wins = 0
-        // Clients that list free items all return to the same head, so they must spread out sooner.
-        spread = min(Self.spreadLimit, spread * (listsOnlyFree ? 8 : 2))
-        chunk = max(listsOnlyFree ? 1 : 2, chunk / 2)
+        spread = min(Self.spreadLimit, spread * tuning.widening)
+        chunk = max(tuning.smallestChunk, chunk / 2)
         candidates = []
     }
 

@@ -77,6 +77,31 @@ struct QueueFleetTests {
     }
 
     @Test(
+        "A consumer does not list a long queue on any connection, whatever its hold margin", .enabled(if: isVirtual),
+        arguments: [nil, Duration.milliseconds(500)])
+    func reconnection(margin: Duration?) async throws {
+        try await Live.run { live in
+            let (relay, path) = (try Relay(), live.path + "/jobs")
+            defer { relay.stop() }
+            try await DistributedQueue<String>(try await live.connect(), at: path).put(
+                contentsOf: (0..<1_000).map { "\($0)" })
+            var options = ZooKeeperClient.Options()
+            options.holdMargin = margin
+            let client = try await live.connect(to: relay.connectString, options: options)
+            for _ in 0..<3 {
+                let before = relay.answerBytes
+                try await DistributedQueue<String>(client, at: path).receive().finish()
+                #expect(relay.answerBytes - before < 3_000)
+                let connection = client.connectionNumber
+                relay.drop()
+                while client.connectionNumber == connection || !client.isConnected {
+                    try await client.runtime.sleep(for: .milliseconds(50))
+                }
+            }
+        }
+    }
+
+    @Test(
         "A new consumer first gets the item that a stopped consumer has put back, even behind foreign children",
         .alsoOnSockets)
     func putBack() async throws {

@@ -147,8 +147,6 @@ struct QueueStalenessTests {
         try await Live.run { live in
             let (client, other) = (try await live.connect(), try await live.connect())
             try await other.ensurePath(live.path)
-            // This call runs the session's `HintDiscovery`, whose `exists` request must not trigger the pause.
-            #expect(try await DistributedQueue<String>(client, at: live.path).tryTake() == nil)
             let unreadable = try await other.create(
                 live.path + "/qn-", [], mode: .persistentSequential, acl: [ACL(.write, for: .anyone)])
             let (watches, mayGoOn) = (OneShot<Void>(), OneShot<Void>())

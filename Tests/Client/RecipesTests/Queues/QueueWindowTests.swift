@@ -64,7 +64,7 @@ struct QueueWindowTests {
                 Self.read(&search)
                 if search.found.isEmpty {
                     count += 1
-                    search.list(names.map(\.text))
+                    search.list(QueueHead(names.map(\.text), ordering: .arrival))
                     Self.read(&search)
                 }
                 window.learn(search)
@@ -82,7 +82,7 @@ struct QueueWindowTests {
     func searching() throws {
         func chosen(_ names: [String], _ ordering: QueueOrdering, offset: Int = 0, now: Int64 = 0) -> [String] {
             var search = QueueSearch(size: 2, offset: offset, excluded: ["qn-0000000009"], ordering: ordering)
-            search.list(names + ["qn-0000000009", "no item"])
+            search.list(QueueHead(names + ["qn-0000000009", "no item"], ordering: ordering))
             return search.next(now: now).map(\.text)
         }
         let urgent = ["entry-007-0000000001", "entry-007-0000000002", "entry-003-0000000003"]

@@ -12,6 +12,8 @@ struct RecipeLoad {
         "--seconds", value: "S", repeats: true, help: "the measured time (3)")
     private static let rate = OptionSpecification(
         "--rate", value: "N", help: "the requests that arrive each second, for the names arrivals-… (1000)")
+    private static let timeout = OptionSpecification(
+        "--timeout", value: "MS", help: "the timeout of each request, for the names arrivals-… (200)")
     private static let process = OptionSpecification(
         "--pid", value: "PID", repeats: true, help: "a server whose processor time counts, for the names hold-…")
     private static let json = OptionSpecification(
@@ -21,7 +23,8 @@ struct RecipeLoad {
     private static let clients = OptionSpecification("--clients", value: "N", help: "the clients of the soak (4)")
     private static let specification = CommandSpecification(
         "recipe-load", summary: "puts one recipe under load at a server or an ensemble and prints its figure",
-        usage: "NAME --server HOSTS [options]", options: [server, seconds, rate, process, json, recipe, clients],
+        usage: "NAME --server HOSTS [options]",
+        options: [server, seconds, rate, timeout, process, json, recipe, clients],
         arguments: 1...1)
 
     static let help = """
@@ -55,6 +58,9 @@ struct RecipeLoad {
             var environment = RecipeEnvironment(
                 servers: servers, seconds: try given.number(seconds, in: 0.001...3_600) ?? 3, folder: folder)
             environment.arrivalRate = try given.integer(rate, in: 1...1_000_000) ?? environment.arrivalRate
+            if let limit = try given.integer(timeout, in: 1...60_000) {
+                environment.arrivalTimeout = .milliseconds(limit)
+            }
             let pids = given.texts(process).compactMap { Int32($0) }
             environment.processes = ServerProcess(pids: pids)
             guard pids.count == given.texts(process).count,

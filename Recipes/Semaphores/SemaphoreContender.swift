@@ -309,7 +309,9 @@ final class SemaphoreContender {
     /// Watches the attempt's own node as well, and waits until any of the attempt's watches fires.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
         guard try await watcher.watchOwnNode(node(own)) else { return phase = .queued(own) }
+        attempt.waits(behindHolder: true)
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await readState(from: own) }
+        attempt.waits(behindHolder: false)
     }
 
     // MARK: - Leaving

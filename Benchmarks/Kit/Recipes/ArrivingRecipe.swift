@@ -11,7 +11,6 @@ package enum ArrivingRecipe: String, CaseIterable, Sendable {
     private typealias Request = @Sendable (_ timeout: Duration) async throws -> Void
 
     private static let sessions = 32
-    private static let timeout = Duration.milliseconds(200)
 
     /// What one request does.
     package var text: String {
@@ -41,7 +40,7 @@ package enum ArrivingRecipe: String, CaseIterable, Sendable {
     /// The open loop, at the environment's arrival rate.
     package var arrivals: RecipeMeasurement {
         RecipeMeasurement(
-            name: "arrivals-\(rawValue)", text: "\(text), at a fixed rate with a timeout of 200 ms: the successes"
+            name: "arrivals-\(rawValue)", text: "\(text), at a fixed rate with a timeout: the successes"
         ) { environment in
             try await environment.withClients(Self.sessions) { clients in
                 let requests = clients.map { request(by: $0, environment) }
@@ -87,7 +86,7 @@ package enum ArrivingRecipe: String, CaseIterable, Sendable {
         let perform: @Sendable (Int, Duration) async -> Void = { index, due in
             let started = ContinuousClock.now - start
             // Timeouts are expected, and the user of a service sees any other error as a failure too.
-            let hasSucceeded = (try? await requests[index % requests.count](timeout)) != nil
+            let hasSucceeded = (try? await requests[index % requests.count](environment.arrivalTimeout)) != nil
             let ended = ContinuousClock.now - start
             tally.withLock { $0.finished(due: due, started: started, ended: ended, hasSucceeded: hasSucceeded) }
         }

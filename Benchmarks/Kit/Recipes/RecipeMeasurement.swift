@@ -80,6 +80,8 @@ package struct RecipeEnvironment: Sendable {
     package var processes: ServerProcess?
     /// The number of requests that arrive each second in an open-loop load.
     package var arrivalRate = 1_000
+    /// The timeout of each arriving request.
+    package var arrivalTimeout = Duration.milliseconds(200)
     /// An open-loop load calls this closure at the moment from which its timeline counts.
     package var onFirstArrival: @Sendable () -> Void = {}
 

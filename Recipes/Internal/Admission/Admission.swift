@@ -33,6 +33,10 @@ final class Admission: Sendable {
     private let phase = Mutex(Phase.active)
     /// Whether the call was held back.
     let hasWaited: Bool
+    /// Whether the call waits directly behind the holder. If it gives up there, it has met a slow holder. In an
+    /// overload, a call gives up while it still believes itself far back, because its predecessors leave faster than it
+    /// can learn of it.
+    let isBehindHolder = Atomic(false)
 
     /// Waits until the call is admitted, and then the caller must ``run(_:)`` it. Returns `nil` at once if the
     /// shortcuts are switched off.
@@ -55,7 +59,7 @@ final class Admission: Sendable {
             hasWaited = true
             willWait()
             guard isOverloaded, let recipe = request.recipe,
-                gates.takeWarning(about: request.key.path, now: runtime.now)
+                gates.overloadWarnings.take(about: request.key.path, now: runtime.now)
             else { return }
             client.tell(RecipeEvent(.failed, of: recipe, at: path, reason: Self.warning))
         }
@@ -80,7 +84,11 @@ final class Admission: Sendable {
             }
         } onCancel: {
             end(as: .abandoned(PendingCleanup(at: key.path, in: gates.cleanups))) { control, now in
-                control.abandoned(call, now: now)
+                if isBehindHolder.load(ordering: .relaxed) {
+                    control.metSlowHolder(call)
+                } else {
+                    control.abandoned(call, now: now)
+                }
             }
         }
         end(as: .over) { control, now in

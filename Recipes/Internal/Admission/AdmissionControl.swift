@@ -14,8 +14,8 @@ import ConclaveCore
 ///
 /// **Why the limit does not sustain an overload.** It never shrinks because a call was slow, or gave up while it was
 /// held back. A call that has lost much of its time that way is not sent beside others, so it cannot halve the limit
-/// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back. This
-/// argument fails if calls need more than three quarters of their timeout, because one may be sent with only that much.
+/// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back. If they
+/// fail because a lock's holder is slow, the limit ends; see ``metSlowHolder(_:)``.
 ///
 /// Calls are admitted in order of arrival. During an overload, however, a call that would probably give up too is passed
 /// over in favour of one with a later deadline; see ``nextPromising(now:)``.
@@ -53,6 +53,7 @@ struct AdmissionControl<Waiter> {
     private(set) var limit = 1.0
     /// When a call last succeeded or was cleaned up.
     private var lastProgress = Instant.start
+    private var lastSuccess = Instant.start
     private var giveUps: (since: Instant, count: Int)?
     private var overloadEnd: Instant?
     /// The time that the last abandoned call had from its start.
@@ -113,6 +114,7 @@ struct AdmissionControl<Waiter> {
     /// wait for another client's turn.
     mutating func succeeded(now: Instant) {
         activeCount -= 1
+        lastSuccess = now
         let last = exchange(&lastProgress, with: now)
         guard waitingCount > 0, now > last else { return }
         limit += Double(waitingCount) * min(1, now.duration(since: last) / max(Self.period, patience))
@@ -127,6 +129,15 @@ struct AdmissionControl<Waiter> {
         limit = max(1, limit / 2)
         patience = min(now, call.deadline ?? now).duration(since: call.start)
         gaveUp(call, now: now)
+    }
+
+    /// Ends an active call that has given up directly behind the holder, which does not count as a give-up.
+    ///
+    /// If no call has succeeded during its whole wait, the holder is too slow for the calls' timeouts. The held-back
+    /// calls would then keep giving up whatever the limit is, and must not prolong an overload.
+    mutating func metSlowHolder(_ call: Call) {
+        activeCount -= 1
+        if lastSuccess <= call.start { (overloadEnd, giveUps) = (nil, nil) }
     }
 
     mutating func cleanedUp(now: Instant) { (awaitsCleanup, lastProgress) = (false, now) }

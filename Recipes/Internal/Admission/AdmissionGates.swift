@@ -25,9 +25,6 @@ final class AdmissionGates: SessionLocal {
         let need: Need
     }
 
-    /// The interval in which the session warns of the overload of a path at most once.
-    private static let warningInterval = Duration.seconds(60)
-
     private struct Gate {
         var control = Control()
         /// Whether an alarm will examine the held-back calls again when the overload may have ended.
@@ -36,8 +33,7 @@ final class AdmissionGates: SessionLocal {
 
     let cleanups = PendingCleanup.Table()
     private let gates = Mutex<[Key: Gate]>([:])
-    /// The paths that the session has warned of in the current interval.
-    private let warnings = Mutex((paths: Set<NodeName>(), until: Instant.start))
+    let overloadWarnings = PathWarnings(every: .seconds(60))
 
     /// The number of paths that have calls in progress.
     var count: Int { gates.withLock { $0.count } }
@@ -65,14 +61,6 @@ final class AdmissionGates: SessionLocal {
             if !control.withdraw(place.number, now: now) { control.ended() }
         }
         return false
-    }
-
-    /// Returns whether a warning about the overload of `path` is due, which the caller must then give.
-    func takeWarning(about path: NodeName, now: Instant) -> Bool {
-        warnings.withLock { warnings in
-            if now >= warnings.until { warnings = ([], now.advanced(by: Self.warningInterval)) }
-            return warnings.paths.insert(path).inserted
-        }
     }
 
     /// Passes an event to the control for `key`, and then admits as many calls as have room.

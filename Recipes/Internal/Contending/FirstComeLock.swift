@@ -75,7 +75,7 @@ struct FirstComeLock: Sendable {
         // This is true from the moment a claim is sent until the claim is known to have failed.
         var mayHold = false
         let parent = FirstComeParent(attempt: attempt)
-        var isStale = false
+        var (isStale, hasWaited) = (false, false)
         do throws(ZooKeeperError) {
             while true {
                 var isClaiming = false
@@ -90,7 +90,10 @@ struct FirstComeLock: Sendable {
                     }
                     guard let claim else {
                         if attempt.isTry { return nil }
+                        // Every waiter is next here, so only one that has never seen the lock free knows a slow holder.
+                        attempt.waits(behindHolder: !exchange(&hasWaited, with: true))
                         try await waitForHolder(attempt, parent)
+                        attempt.waits(behindHolder: false)
                         continue
                     }
                     try await parent.claimed(claim.parent)

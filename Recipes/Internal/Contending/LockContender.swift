@@ -137,7 +137,9 @@ class LockContender {
     func accept(_ path: String, _ stat: Stat) throws(ZooKeeperError) -> Node? {
         guard stat.ephemeralOwner == client.sessionID else { return nil }
         let name = ContenderName(NodeName(ofNodeAt: path).text)
-        if let name, name.isInRange { return Node(name: name, czxid: stat.czxid) }
+        if let name, name.isInRange {
+            return Node(name: name, czxid: stat.czxid)
+        }
         attempt.remove(path)
         throw name == nil ? ZooKeeperError(.protocolViolation, path: path) : ContenderName.exhausted(at: attempt.path)
     }
@@ -212,6 +214,7 @@ class LockContender {
     private func place(of own: Node, among names: [String]) -> ContenderPlace? {
         let place = ContenderPlace(of: own.name, isShared: isShared, among: names, ownHolds: TaskHolds.names)
         guard let place else { return nil }
+        attempt.waits(behindHolder: place.isBehindHolder)
         report?.tell(QueuePosition(ahead: place.ahead, total: names.count { ContenderName($0) != nil }))
         isLowest =
             place.ahead == 0 && (!isShared || ContenderPlace(of: own.name, isShared: false, among: names)?.ahead == 0)

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import Synchronization
 
 /// The context of one call of a recipe on one session. It handles what all recipes have in common: deadlines, lost
 /// connections, waiting for watches, missing parents and cleanup.
@@ -30,6 +31,7 @@ final class Attempt {
     let recipeTrace: RecipeTrace?
     /// The parent of the attempt's nodes, if it contends for a lock.
     private var lockPath: String?
+    private var admission: Admission?
     private var hasToldWaiting = false
     /// Whether the reply to one of the attempt's writes was lost. Every error that ends the attempt then says so.
     private var mayHaveWritten = false
@@ -127,7 +129,7 @@ final class Attempt {
                     if addsNode { try await client.awaitCleanup(at: attempt.lockPath ?? path) }
                     return try await body(attempt)
                 }
-                attempt.hasToldWaiting = admission.hasWaited
+                (attempt.admission, attempt.hasToldWaiting) = (admission, admission.hasWaited)
                 return try await admission.run { () async throws(ZooKeeperError) in try await body(attempt) }
             } catch {
                 let error = error.afterWrite(if: attempt.mayHaveWritten)
@@ -271,6 +273,9 @@ final class Attempt {
         defer { watches = armed }
         return try await armed.wait(upTo: limit, on: client.runtime, whenWoken: path)
     }
+
+    /// Records whether the attempt waits directly behind a lock's holder; see ``Admission/isBehindHolder``.
+    func waits(behindHolder: Bool) { admission?.isBehindHolder.store(behindHolder, ordering: .relaxed) }
 
     /// Removes and returns the attempt's `exists` watch on `path`, if it has one.
     func takeWatch(onExistenceOf path: String) -> Watch? { watches?.take(path, .existence) }

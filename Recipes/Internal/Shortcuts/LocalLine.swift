@@ -54,7 +54,8 @@ struct LocalLine {
         /// The previous waiter of this line has the preceding sequence number. That proves adjacency only while its
         /// node is known to exist, because a re-created parent starts numbering from zero again.
         case localByNumber
-        case foreign(ContenderName)
+        /// The predecessor is outside this line. `holds` says that only holders precede the waiter.
+        case foreign(ContenderName, holds: Bool)
     }
 
     private struct Entry {
@@ -142,8 +143,8 @@ struct LocalLine {
             } else if let previous = entry.previous, entries[previous]?.name == sorted[place - 1] {
                 entries[id]?.link = .local
             } else if entry.link != .localByNumber {
-                entries[id]?.link =
-                    ForeignNodes.hasStandardName(sorted[place - 1].text) ? .foreign(sorted[place - 1]) : .unknown
+                let (other, holds) = (sorted[place - 1], areAll && place <= max(1, readers))
+                entries[id]?.link = ForeignNodes.hasStandardName(other.text) ? .foreign(other, holds: holds) : .unknown
             }
         }
     }
@@ -177,9 +178,11 @@ struct LocalLine {
         }
         entries[next]?.previous = entry.previous
         if how == .sent { unansweredDeletes.insert(id) }
+        // Only a listing can tell the next waiter whether a foreign predecessor has become the holder meanwhile.
+        let inherited = if case .foreign(_, holds: false) = entry.link { Link.unknown } else { entry.link }
         switch (link, how) {
-        case (.local, .sent), (.local, .deleted), (.localByNumber, .deleted): entries[next]?.link = entry.link
-        case (.localByNumber, .sent): entries[next]?.link = isWatched ? entry.link : .unknown
+        case (.local, .sent), (.local, .deleted), (.localByNumber, .deleted): entries[next]?.link = inherited
+        case (.localByNumber, .sent): entries[next]?.link = isWatched ? inherited : .unknown
         case (.local, .unknown), (.localByNumber, .unknown): entries[next]?.link = .unknown
         case (.unknown, _), (.front, _), (.foreign, _): break
         }
@@ -200,8 +203,19 @@ struct LocalLine {
             }
             if entry.link == .local || entry.link == .localByNumber && isWatched(before) { return .free }
         }
-        guard case .foreign(let other) = entry.link, !(entry.role.isShared && other.isShared) else { return .unknown }
+        guard case .foreign(let other, _) = entry.link, !(entry.role.isShared && other.isShared) else {
+            return .unknown
+        }
         return .behind(other)
+    }
+
+    /// Whether a waiter is known to wait directly behind the holder.
+    func isBehindHolder(_ id: WaiterID) -> Bool {
+        switch entries[id]?.link {
+        case .foreign(_, let holds): holds
+        case .local, .localByNumber: entries[id]?.previous.flatMap { entries[$0] }?.isGranted == true
+        case .unknown, .front, nil: false
+        }
     }
 
     /// Whether a holder should write a receipt on release: it is first in the queue, and its successor may be outside

@@ -84,6 +84,7 @@ final class LoadProgram: @unchecked Sendable {
         guard !begins(.longHold) else {
             return try await sleep(ServiceLoad.disturbedMilliseconds.upperBound - milliseconds)
         }
+        if let slow = load.slowTurnMilliseconds { return try await sleep(slow - milliseconds % slow) }
         try await sleep(random.between(load.turnMilliseconds / 2...load.turnMilliseconds))
     }
 
@@ -103,11 +104,11 @@ final class LoadProgram: @unchecked Sendable {
                     }
                 }
                 for _ in 0...(begins(.burst) ? Self.burstCount : 0) {
-                    let index = requests.count
-                    requests.append((due, false))
+                    let index = load.canSucceed(arrivingAt: due) ? requests.count : nil
+                    if index != nil { requests.append((due, false)) }
                     group.addTask { [self] in
                         let hasSucceeded = await request(client, .milliseconds(timeout), bodyMilliseconds: body)
-                        requests[index].hasSucceeded = hasSucceeded
+                        if let index { requests[index].hasSucceeded = hasSucceeded }
                     }
                 }
             }

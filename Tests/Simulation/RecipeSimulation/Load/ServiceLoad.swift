@@ -26,6 +26,9 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
     let turnMilliseconds: Int64
     /// How often a request comes with another that has a tenth of the timeout. Most of those fail, and none is judged.
     let hastyPerMille: Int64
+    /// If the batch job's turns outlast the timeout, they end at the multiples of this time. All requests then have the
+    /// same timeout, and only those are judged that arrive late enough in a turn.
+    let slowTurnMilliseconds: Int64?
 
     /// Any 16 consecutive seeds cover every recipe with every disturbance.
     package init(seed: UInt64) {
@@ -36,10 +39,18 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
         gapMilliseconds = Int64(handlers) * random.between(15...30)
         timeoutMilliseconds = random.between(400...1_200)
         turnMilliseconds = timeoutMilliseconds * random.between(20...85) / 100
-        hastyPerMille = random.chance(perMille: 500) ? 0 : random.between(100...1_000)
+        let hasty = random.chance(perMille: 500) ? 0 : random.between(100...1_000)
+        let isSlow = random.chance(perMille: 250) && recipe != .queue
+        hastyPerMille = isSlow ? 0 : hasty
+        slowTurnMilliseconds = isSlow ? timeoutMilliseconds * random.between(120...200) / 100 : nil
     }
 
-    var longTimeoutMilliseconds: Int64 { 3 * timeoutMilliseconds }
+    /// Whether the recipe becomes free well before the timeout of a request that arrives at this time.
+    func canSucceed(arrivingAt milliseconds: Int64) -> Bool {
+        slowTurnMilliseconds.map { $0 - milliseconds % $0 <= timeoutMilliseconds * 7 / 10 } ?? true
+    }
+
+    var longTimeoutMilliseconds: Int64 { (slowTurnMilliseconds == nil ? 3 : 1) * timeoutMilliseconds }
 
     /// The disturbances that hit the servers. The clients cause the other two.
     var faults: FaultPlan {
@@ -53,7 +64,8 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
 
     package var description: String {
         "\(recipe), \(disturbance.map { "\($0)" } ?? "undisturbed"), \(handlers) handlers with a request every "
-            + "\(gapMilliseconds) ms, a timeout of \(timeoutMilliseconds) ms, turns of up to \(turnMilliseconds) ms, "
+            + "\(gapMilliseconds) ms, a timeout of \(timeoutMilliseconds) ms, "
+            + "turns of up to \(slowTurnMilliseconds ?? turnMilliseconds) ms, "
             + "\(hastyPerMille / 10)% hasty requests"
     }
 }

@@ -59,6 +59,20 @@ struct AdmissionControlTests {
         #expect(offer(["a", "b"], to: &overloaded, at: 200) == ["a"])
     }
 
+    @Test("A call that gives up directly behind the holder ends the limit, unless another has succeeded meanwhile")
+    func slowHolder() {
+        var (slow, busy) = (control(afterGiveUps: 8), control(afterGiveUps: 8))
+        #expect(offer(["a", "b", "c"], to: &slow, at: 200) == ["a"])
+        slow.metSlowHolder(call(at: 200))
+        #expect(admitted(by: &slow, at: 300) == ["b", "c"])
+
+        #expect(offer(["a", "b", "c", "d"], to: &busy, at: 200) == ["a"])
+        busy.succeeded(now: at(210))
+        #expect(admitted(by: &busy, at: 210) == ["b"])
+        busy.metSlowHolder(call(at: 200))
+        #expect(admitted(by: &busy, at: 220) == ["c"])
+    }
+
     @Test("All held-back calls are admitted a second after the last give-up")
     func endOfOverload() {
         var control = control(afterGiveUps: 8, timeout: nil)

@@ -145,6 +145,7 @@ public struct CommandChannel: Sendable {
             attempt.removePersistent(NodePath.text(of: text, below: commandsPath))
             throw ZooKeeperError(.sequenceExhausted, path: commandsPath)
         }
+        SequenceWarning.check(name.sequence, below: commandsPath, of: Self.recipe, attempt.client)
         return name
     }
 

@@ -211,7 +211,9 @@ final class MultiLockContender {
             if let name = ContenderName(NodeName(ofNodeAt: path).text) { own.append(name) }
         }
         guard own.count == members.count else { throw ZooKeeperError(.protocolViolation, path: members[0].path) }
-        for (member, name) in zip(members, own) where !name.isInRange {
+        for (member, name) in zip(members, own) {
+            SequenceWarning.check(name.sequence, below: member.path, of: "lock", client)
+            guard !name.isInRange else { continue }
             throw ZooKeeperError(
                 .sequenceExhausted, path: member.path, message: "the sequence numbers of the queue are used up")
         }

@@ -205,6 +205,7 @@ final class SemaphoreContender {
             throw ZooKeeperError(
                 .sequenceExhausted, path: plan.locks, message: "the sequence numbers of the queue are used up")
         }
+        SequenceWarning.check(name.sequence, below: plan.locks, of: "semaphore", client)
         phase = .queued(name)
     }
 

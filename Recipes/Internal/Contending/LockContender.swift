@@ -138,6 +138,7 @@ class LockContender {
         guard stat.ephemeralOwner == client.sessionID else { return nil }
         let name = ContenderName(NodeName(ofNodeAt: path).text)
         if let name, name.isInRange {
+            SequenceWarning.check(name.sequence, below: attempt.path, of: attempt.recipeTrace?.recipe ?? "lock", client)
             return Node(name: name, czxid: stat.czxid)
         }
         attempt.remove(path)

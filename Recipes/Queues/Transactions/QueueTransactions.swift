@@ -33,13 +33,11 @@ final class QueueTransactions: QueuePart {
         while true {
             try await reader.confirm(candidates)
             do throws(ZooKeeperError) {
-                guard !parents.isEmpty else { return try await client.transaction(operations) }
-                var pipeline = Pipeline(client)
-                parents.provide(in: &pipeline)
-                let answer = pipeline.transaction(operations)
-                await pipeline.send()
-                defer { parents.found() }
-                return try await answer.value()
+                let results = try await send(operations, with: &parents)
+                if case .create(_, _, let mode, _)? = operations.last, mode.isSequential {
+                    SequenceWarning.check(results, of: "queue", client)
+                }
+                return results
             } catch {
                 guard let failed = operations.first(where: { $0.path == error.path }),
                     case .create(let path, _, let mode, _) = failed, let parent = NodePath(path).parent
@@ -53,6 +51,18 @@ final class QueueTransactions: QueuePart {
                 operations = wanted()
             }
         }
+    }
+
+    private func send(
+        _ operations: [WriteOperation], with parents: inout QueueParents
+    ) async throws(ZooKeeperError) -> [OperationResult] {
+        guard !parents.isEmpty else { return try await client.transaction(operations) }
+        var pipeline = Pipeline(client)
+        parents.provide(in: &pipeline)
+        let answer = pipeline.transaction(operations)
+        await pipeline.send()
+        defer { parents.found() }
+        return try await answer.value()
     }
 
     /// Performs a transaction exactly once. The transaction also writes an attempt id to a ``QueueMark`` node, which

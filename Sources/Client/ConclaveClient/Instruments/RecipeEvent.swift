@@ -32,6 +32,8 @@ public struct RecipeEvent: Hashable, Sendable {
         public static let differs = Self(rawValue: "differs")
         /// A user's closure still runs one session timeout after it was cancelled.
         package static let overran = Self(rawValue: "overran")
+        /// The recipe's path has used nine tenths of its sequence numbers.
+        package static let runningOut = Self(rawValue: "runningOut")
     }
 
     /// The kind of event.
@@ -64,7 +66,7 @@ public struct RecipeEvent: Hashable, Sendable {
     /// The suggested log level for the event.
     public var level: EventLevel {
         switch kind {
-        case .lost, .failed, .differs, .overran: .warning
+        case .lost, .failed, .differs, .overran, .runningOut: .warning
         case .gaveUp, .skipped: .info
         default: .debug
         }
@@ -88,6 +90,7 @@ extension RecipeEvent: CustomStringConvertible {
             case .skipped: "\(subject) skipped due times"
             case .differs: "\(subject) has a different timetable"
             case .overran: "the closure of \(subject) is still running"
+            case .runningOut: "\(subject) is running out of sequence numbers"
             default: "\(subject) reports \(kind)"
             }
         let token = token.map { ", token \($0)" } ?? ""

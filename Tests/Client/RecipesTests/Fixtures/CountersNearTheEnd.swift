@@ -6,13 +6,13 @@ import VirtualTime
 enum CountersNearTheEnd {
     /// - Parameter nodes: paths, parents first, each with the number that its next child gets.
     static func run(
-        _ nodes: KeyValuePairs<String, Int32>,
+        _ nodes: KeyValuePairs<String, Int32>, options: ZooKeeperClient.Options = .init(),
         _ body: (_ connect: () async throws -> ZooKeeperClient) async throws -> Void
     ) async throws {
         try await TestServer.run(snapshot: snapshot(of: nodes)) { server in
             var clients: [ZooKeeperClient] = []
             try await body {
-                let client = try await ZooKeeperClient.connect(to: server.connectString)
+                let client = try await ZooKeeperClient.connect(to: server.connectString, options: options)
                 clients.append(client)
                 return client
             }

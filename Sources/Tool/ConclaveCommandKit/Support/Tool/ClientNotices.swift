@@ -2,8 +2,8 @@ import ConclaveClient
 import ConclaveCore
 
 /// Tells the user about the events that no command reports itself: a repair of persistent nodes that the client could
-/// not finish, clients of a semaphore that disagree about its limit, and a session timeout that the user asked for and
-/// did not get.
+/// not finish, clients of a semaphore that disagree about its limit, a path that is running out of sequence numbers,
+/// and a session timeout that the user asked for and did not get.
 struct ClientNotices: ClientInstruments {
     let console: Console
     /// Whether the command line names a session timeout.
@@ -19,6 +19,8 @@ struct ClientNotices: ClientInstruments {
             console.errorLine("\(Tool.name): failed in cleanup \(path): \(reason)")
         } else if event.recipe == "semaphore", event.kind == .failed {
             console.errorLine("\(Tool.name): semaphore \(path): \(reason)")
+        } else if event.kind == .runningOut {
+            console.errorLine("\(Tool.name): warning: \(event)")
         }
     }
 }

@@ -45,6 +45,7 @@ struct ServiceClient: ClientInstruments {
         case .lost: warn("has lost its duty: \(event.reason ?? ""); resuming when a server is reachable")
         case .skipped: warn("due times were skipped: \(event.reason ?? "")")
         case .failed, .differs: warn(event.reason ?? "")
+        case .runningOut: warn("\(event)")
         default: break
         }
     }

@@ -208,7 +208,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         let new = try change(old)
         try options.validation?(new)
         let merged = try coding.encode(new, replacing: known, storedAs: stored, in: path)
-        return (new, try coding.forOtherDefaults(merged, replacing: old, encodedAs: known, storedAs: stored))
+        return (new, coding.forOtherDefaults(merged, replacing: old, encodedAs: known, storedAs: stored))
     }
 
     // MARK: - Private

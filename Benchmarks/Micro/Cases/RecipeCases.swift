@@ -1,5 +1,6 @@
 import ConclaveLibC
 import ConclaveSystem
+import Foundation
 import Recipes
 import Synchronization
 
@@ -60,6 +61,33 @@ private func settingUpdate(entries: Int) -> MicroCase {
     }
 }
 
+private struct Flags: Codable, ConfigurationValue {
+    struct Flag: Codable {
+        var name: String
+        var enabled: Bool
+        var percent, minVersion: Int?
+        var owner, variant: String?
+        var expires: Date?
+        var regions: [String]?
+    }
+
+    var flags: [Flag] = []
+}
+
+/// Reads 2,000 flags as a live setting does, or with `JSONDecoder` for comparison.
+private func settingRead(_ name: String, _ text: String, extraKeys: Bool, byFoundation: Bool = false) -> MicroCase {
+    MicroCase("setting-read-\(name)", "one of 2,000 flags \(text)", operations: 2_000) {
+        let extra =
+            extraKeys ? #","description":"x","project":"web","stale":false,"type":"release","sticky":false"# : ""
+        let flags = (0..<2_000).map { #"{"name":"flag-\#($0)","enabled":true\#(extra)}"# }
+        let (shared, stored) = (
+            try quietSetting(Flags()).shared, Array(#"{"flags":[\#(flags.joined(separator: ","))]}"#.utf8)
+        )
+        guard byFoundation else { return { keep(try shared.value(of: stored, version: 0, zxid: .zero).flags.count) } }
+        return { keep(try JSONDecoder().decode(Flags.self, from: Data(stored)).flags.count) }
+    }
+}
+
 /// The cost of the recipes' own decisions, without that of the requests that they make.
 let recipeCases: [MicroCase] = [
     MicroCase("recipe-lock-32", "a place in a queue of 32 judged once", operations: 64) {
@@ -78,4 +106,7 @@ let recipeCases: [MicroCase] = [
         return { for _ in 0..<1_024 { keep(setting.value.rate) } }
     },
     settingUpdate(entries: 100), settingUpdate(entries: 1_000),
+    settingRead("known", "read by a live setting", extraKeys: false),
+    settingRead("unknown", "with five unknown keys, read by a live setting", extraKeys: true),
+    settingRead("foundation", "with five unknown keys, read by JSONDecoder", extraKeys: true, byFoundation: true),
 ]

@@ -7,49 +7,29 @@ struct DefaultFields: Sendable {
     /// The defaults for the objects inside this object.
     var nested: [[UInt8]: DefaultFields] = [:]
 
-    /// Finds the structs in `tree`, the JSON of a value, by observing how the value's type decodes itself. Returns
-    /// `nil` unless the value is a `Codable` type that is encoded as an object.
-    init?<Value>(of value: Value, encodedAs tree: JSONTree) {
+    /// Finds the structs in `tree`, the JSON of a value. Returns `nil` unless the value is encoded as an object.
+    static func of<Value>(_ value: Value, encodedAs tree: JSONTree) -> Self? {
         guard tree.members != nil, !(value is String || value is [UInt8]),
-            let content = (value as? any CodedContent)?.codable ?? value as? any Codable
+            let content = (value as? any CodedContent)?.encodable ?? value as? any Encodable
         else { return nil }
-        func observe<Content: Codable>(_ content: Content) -> TreeDecoder {
-            // The type's own conversions may rename keys, so the decoder gets the standard encoding if there is one.
-            let decoder = TreeDecoder((try? JSONTree(standardJSON(of: content))) ?? tree)
-            // A decoder may refuse a placeholder in the default. What it has asked for until then still counts.
-            _ = try? decoder.value(Content.self)
-            return decoder
-        }
-        let decoder = observe(content)
-        guard decoder.kind != .other else { return nil }
-        self.init(tree, of: content, readBy: decoder)
+        let shape = ValueShape()
+        shape.record(content)
+        return shape.fields(of: tree)
     }
 
-    private init(_ tree: JSONTree, of content: Any?, readBy decoder: TreeDecoder) {
-        guard let values = tree.members else { return }
-        if decoder.kind == .fields { own = values }
-        // An enum with a hand-written encoding may use the same keys for different cases.
-        guard decoder.kind != .choice || values.count == 1 else { return }
-        let plain = { (key: [UInt8]) in NearestName.plain(String(decoding: key, as: UTF8.self)) }
-        let renamed = Dictionary(grouping: decoder.members.filter { values[$0.key] == nil }) { plain($0.key) }
-        let properties = decoder.kind == .fields ? content.map { Mirror(reflecting: $0).children } : nil
-        for (key, value) in values where value.members != nil {
-            let property = properties?.first { $0.label.map(NearestName.plain) == plain(key) }?.value
-            // A decoder may skip a property of this value, or throw before it. That property is observed by itself.
-            let reader = decoder.members[key] ?? renamed[plain(key)]?.first?.value
-            nested[key] =
-                reader.map { Self(value, of: property, readBy: $0) }
-                ?? property.flatMap { Self(of: $0, encodedAs: value) }
-        }
+    /// Returns a document in which each missing field has the value that `filler` derives from its default, and its
+    /// tree. A complete document without comments, or one that is not JSON, is returned unchanged.
+    func complete(_ document: [UInt8], parsed: JSONDocument?, with filler: (JSONTree) -> JSONTree) -> (
+        bytes: [UInt8], tree: JSONTree?
+    ) {
+        guard let parsed else { return (document, nil) }
+        let completed = complete(parsed.tree, with: filler)
+        return (completed == parsed.tree && !parsed.hasComments ? document : completed.bytes, completed)
     }
 
-    /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
-    /// document without comments, or one that is not JSON, is returned unchanged.
     func complete(_ document: [UInt8], with filler: (JSONTree) -> JSONTree) -> [UInt8] {
         // The type's decoder reports a document that is not JSON.
-        guard let parsed = try? JSONDocument(document) else { return document }
-        let completed = complete(parsed.tree, with: filler)
-        return completed == parsed.tree && !parsed.hasComments ? document : completed.bytes
+        complete(document, parsed: try? JSONDocument(document), with: filler).bytes
     }
 
     fileprivate func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {
@@ -89,8 +69,8 @@ extension ValueCoding where Value: ConfigurationValue {
     /// - Throws: the error from encoding the default.
     static func configuration(default fallback: Value) throws -> Self {
         var coding = configuration
-        guard fallback is any CodedContent || fallback is any Codable else { return coding }
-        coding.defaults = JSONTree(try coding.bytes(fallback)).flatMap { DefaultFields(of: fallback, encodedAs: $0) }
+        guard fallback is any CodedContent || fallback is any Encodable else { return coding }
+        coding.defaults = JSONTree(try coding.bytes(fallback)).flatMap { .of(fallback, encodedAs: $0) }
         return coding
     }
 
@@ -100,11 +80,11 @@ extension ValueCoding where Value: ConfigurationValue {
     /// - Parameter old: the value that `stored` decodes to, and which is encoded again as `before`.
     /// - Returns: `result` itself if it is not JSON, or if this coding would read the rewritten form as another value.
     func forOtherDefaults(_ result: [UInt8], replacing old: Value, encodedAs before: [UInt8], storedAs stored: [UInt8])
-        throws -> [UInt8]
+        -> [UInt8]
     {
         guard let known = JSONTree(before), let whole = JSONTree(result),
             before != stored && defaults != nil || whole.lacksKey(of: known),
-            let fields = DefaultFields(of: old, encodedAs: known), let original = JSONTree(stored)
+            let fields = DefaultFields.of(old, encodedAs: known), let original = JSONTree(stored)
         else { return result }
         let trimmed =
             defaults == nil ? fields.complete(whole) { _ in .null } : fields.trim(whole, stored: original, known: known)
@@ -123,11 +103,11 @@ extension JSONTree {
     }
 }
 
-/// Gives generic code the content of a ``Coded`` value, which is not `Codable` itself.
+/// Gives generic code the content of a ``Coded`` value, which is not `Encodable` itself.
 private protocol CodedContent {
-    var codable: any Codable { get }
+    var encodable: any Encodable { get }
 }
 
 extension Coded: CodedContent {
-    fileprivate var codable: any Codable { content }
+    fileprivate var encodable: any Encodable { content }
 }

@@ -5,16 +5,18 @@ import Synchronization
 private final class SlipSearch: Sendable {
     @TaskLocal static var current: SlipSearch?
 
-    let stored: [UInt8]
-    /// The stored bytes with the defaults added, which are the bytes that the type decodes.
-    let completed: [UInt8]
+    /// The stored document, if it has been parsed to add the defaults.
+    let document: JSONDocument?
+    /// The stored value with the defaults added. The type decodes these bytes.
+    let completed: (bytes: [UInt8], tree: JSONTree?)
     let defaults: DefaultFields?
     /// The result, if the type has used the standard decoder.
-    let slips = Mutex<SettingSlips?>(nil)
+    let slips = Mutex<String??>(nil)
 
     init(in stored: [UInt8], defaults: DefaultFields?) {
-        (self.stored, self.defaults) = (stored, defaults)
-        completed = defaults?.complete(stored) { $0 } ?? stored
+        // The type's decoder reports a document that is not JSON.
+        (document, self.defaults) = (defaults == nil ? nil : try? JSONDocument(stored), defaults)
+        completed = defaults?.complete(stored, parsed: document) { $0 } ?? (stored, nil)
     }
 }
 
@@ -23,20 +25,17 @@ extension ValueCoding where Value: Codable & Sendable {
     static var typedJSON: Self { Self(read: decodeTyped, write: json.write) }
 
     @Sendable private static func decodeTyped(_ bytes: [UInt8]) throws -> Value {
+        let search = SlipSearch.current.flatMap { $0.completed.bytes == bytes ? $0 : nil }
         let document: JSONDocument
         do {
-            document = try JSONDocument(bytes)
+            document = if let parsed = search?.document { parsed } else { try JSONDocument(bytes) }
         } catch let refusal {
             // `JSONDecoder` also accepts deeper nesting, and malformed values that the type does not read.
             do { return try json.read(bytes) } catch { throw Swift.DecodingError(refusal) }
         }
-        let decoder = TreeDecoder(document.tree)
+        let decoder = TreeDecoder(search?.completed.tree ?? document.tree)
         let value = try decoder.value(Value.self)
-        if let search = SlipSearch.current, search.completed == bytes {
-            let stored = search.stored == bytes ? document : try JSONDocument(search.stored)
-            let slips = SettingSlips(stored, readBy: decoder, defaults: search.defaults)
-            search.slips.withLock { $0 = slips }
-        }
+        search?.slips.withLock { $0 = SettingSlips(document, readBy: decoder, defaults: search?.defaults).description }
         return value
     }
 }
@@ -47,7 +46,7 @@ extension ValueCoding {
         let search = SlipSearch(in: stored, defaults: defaults)
         let value: Value
         do {
-            value = try SlipSearch.$current.withValue(search) { try read(search.completed) }
+            value = try SlipSearch.$current.withValue(search) { try read(search.completed.bytes) }
         } catch let error as Swift.DecodingError {
             // A type's own decoder may not say where its JSON is malformed.
             do throws(JSONDocument.SyntaxError) { if defaults != nil { _ = try JSONDocument(stored) } } catch {
@@ -55,9 +54,9 @@ extension ValueCoding {
             }
             throw error.naming(place)
         }
-        if let slips = search.slips.withLock({ $0 }) { return (value, slips.description) }
+        if let slips = search.slips.withLock({ $0 }) { return (value, slips) }
         // Without JSON on both sides, there is nothing to compare.
-        guard let defaults, let document = try? JSONDocument(stored), let known = try? JSONTree(write(value)) else {
+        guard let defaults, let document = search.document, let known = try? JSONTree(write(value)) else {
             return (value, nil)
         }
         return (value, SettingSlips(document, writtenAgainAs: known, defaults: defaults).description)

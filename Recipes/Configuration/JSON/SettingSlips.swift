@@ -7,22 +7,20 @@ import ConclaveCore
 /// `Codable` also leaves out every field that is `nil`. A missing field without a default is therefore paired only with
 /// a key of almost the same name.
 struct SettingSlips {
-    private struct Key {
-        let name: String
-        /// The path of the key's object.
-        let parent: String
-        var hasDefault = false
-        var isSuspect = false
-
-        var text: String { "\"\(parent)\(parent.isEmpty ? "" : ".")\(String(name.prefix(bytes: 64)).visible())\"" }
+    /// What an object lacks, and what it has in vain. The elements of a list mostly have the same gap.
+    private struct Gap: Hashable {
+        let missing: [[UInt8]]
+        /// The missing fields that the default supplies.
+        let supplied: [[UInt8]]
+        let unread: [[UInt8]]
     }
 
     /// How many fields, and how many keys, one warning names.
     private static let namesShown = 8
 
     private let document: JSONDocument
-    private var missing: [Key] = []
-    private var unread: [Key] = []
+    /// The paths of the objects that have each gap. Only a warning needs them, so they are computed then.
+    private var gaps: [Gap: [() -> String]] = [:]
     /// Whether the repeated key is a field's name. The key of a dictionary is data, which no warning may quote.
     private var repeatsField = false
 
@@ -42,66 +40,83 @@ struct SettingSlips {
     var description: String? {
         var parts: [String] = []
         // A key at the wrong depth has the name of a field that another object lacks.
-        let misplaced = Set(missing.map(\.name)).intersection(unread.map(\.name))
-        let fields = missing.filter { $0.isSuspect || misplaced.contains($0.name) }
-        let keys = unread.filter { $0.isSuspect || misplaced.contains($0.name) }
+        let misplaced = Set(gaps.keys.flatMap(\.missing)).intersection(gaps.keys.flatMap(\.unread))
+        var (fields, keys, compared) = ([String](), [String](), [[[UInt8]]: Bool]())
+        for (gap, paths) in gaps {
+            var suspects = misplaced.intersection(gap.unread + gap.missing)
+            for field in gap.missing {
+                let hasDefault = gap.supplied.contains(field)
+                for key in gap.unread {
+                    let isPair =
+                        hasDefault || compared[[field, key]] ?? NearestName.areAlike(field.keyText, key.keyText)
+                    if !hasDefault { compared[[field, key]] = isPair }
+                    if isPair { suspects.formUnion([field, key]) }
+                }
+            }
+            for parent in suspects.isEmpty ? [] : paths.map({ $0() }) {
+                for name in suspects {
+                    let text =
+                        "\"\(parent)\(parent.isEmpty ? "" : ".")\(String(name.keyText.prefix(bytes: 64)).visible())\""
+                    if gap.missing.contains(name) { fields.append(text) } else { keys.append(text) }
+                }
+            }
+        }
         if !keys.isEmpty {
             parts.append("nothing reads \(Self.list(keys)), and no value is given for \(Self.list(fields))")
         }
         if let (key, place) = document.repetition {
-            let subject = repeatsField ? "the key \"\(String(decoding: key, as: UTF8.self))\"" : "a key"
+            let subject = repeatsField ? "the key \"\(key.keyText)\"" : "a key"
             parts.append("\(subject) is repeated at \(place), and only its first value counts")
         }
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
     }
 
-    private static func list(_ keys: [Key]) -> String {
-        let texts = Set(keys.map(\.text)).sorted()
+    private static func list(_ names: [String]) -> String {
+        let texts = Set(names).sorted()
         return texts.prefix(namesShown).joined(separator: ", ")
             + (texts.count > namesShown ? " and \(texts.count - namesShown) more" : "")
     }
 
     private mutating func visit(_ stored: JSONTree, _ decoder: TreeDecoder, _ defaults: DefaultFields?) {
         for element in decoder.elements { visit(element.tree, element, nil) }
-        guard let members = stored.members, decoder.kind != .other else { return }
-        for (key, member) in decoder.members {
+        guard let members = stored.members else { return }
+        for (key, member) in decoder.members where member.tree.members != nil || !member.elements.isEmpty {
             if let value = members[key] { visit(value, member, defaults?.nested[key]) }
         }
-        guard decoder.kind != .entries else { return }
-        let fields = Set(decoder.members.keys).union(decoder.absentKeys.map { Array($0.stringValue.utf8) })
-        compare(members, with: fields, defaults, at: CodingErrorText.text(of: decoder.codingPath))
+        guard decoder.hasFields else { return }
+        let missing = decoder.absentKeys + (defaults == nil ? [] : decoder.members.keys.filter { members[$0] == nil })
+        compare(members, lacking: missing, defaults, isField: { decoder.members[$0] != nil }) {
+            CodingErrorText.text(of: decoder.codingPath)
+        }
     }
 
     private mutating func visit(_ stored: JSONTree, _ known: JSONTree, _ defaults: DefaultFields, at path: [String]) {
         guard let members = stored.members, let written = known.members else { return }
         for (key, nested) in defaults.nested {
-            let name = defaults.own.isEmpty ? "*" : String(decoding: key, as: UTF8.self)
+            let name = defaults.own.isEmpty ? "*" : key.keyText
             if let value = members[key], let known = written[key] { visit(value, known, nested, at: path + [name]) }
         }
         guard !defaults.own.isEmpty else { return }
-        let fields = Set(written.keys).union(members.filter { $0.value == .null }.keys)
-        compare(members, with: fields, defaults, at: path.joined(separator: "."))
+        let missing = written.keys.filter { members[$0] == nil }
+        compare(members, lacking: missing, defaults, isField: { written[$0] != nil || members[$0] == .null }) {
+            path.joined(separator: ".")
+        }
     }
 
     private mutating func compare(
-        _ members: JSONTree.Members, with fields: Set<[UInt8]>, _ defaults: DefaultFields?,
-        at path: @autoclosure () -> String
+        _ members: JSONTree.Members, lacking missing: [[UInt8]], _ defaults: DefaultFields?, isField: ([UInt8]) -> Bool,
+        at path: @escaping () -> String
     ) {
-        if let repeated = document.repetition?.key, fields.contains(repeated) { repeatsField = true }
-        let absent = fields.filter { members[$0] == nil }
+        if let repeated = document.repetition?.key, isField(repeated) { repeatsField = true }
         // A type may write a constant that it never reads.
-        let extra = members.filter { !fields.contains($0.key) && defaults?.own[$0.key] != $0.value }.keys
-        if absent.isEmpty, extra.isEmpty { return }
-        let (parent, firstField, firstKey) = (path(), missing.count, unread.count)
-        missing += absent.map {
-            Key(name: String(decoding: $0, as: UTF8.self), parent: parent, hasDefault: defaults?.own[$0] != nil)
-        }
-        unread += extra.map { Key(name: String(decoding: $0, as: UTF8.self), parent: parent) }
-        for field in firstField..<missing.count {
-            for key in firstKey..<unread.count
-            where missing[field].hasDefault || NearestName.areAlike(missing[field].name, unread[key].name) {
-                (missing[field].isSuspect, unread[key].isSuspect) = (true, true)
-            }
-        }
+        let unread = members.compactMap { isField($0) || defaults?.own[$0] == $1 ? nil : $0 }
+        let supplied = missing.filter { defaults?.own[$0] != nil }
+        let gap = Gap(missing: missing, supplied: supplied, unread: unread.sorted { $0.lexicographicallyPrecedes($1) })
+        if !missing.isEmpty || !unread.isEmpty { gaps[gap, default: []].append(path) }
     }
+}
+
+extension [UInt8] {
+    /// The text of a JSON key.
+    var keyText: String { String(decoding: self, as: UTF8.self) }
 }

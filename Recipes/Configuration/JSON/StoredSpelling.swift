@@ -7,6 +7,8 @@ import ConclaveCore
 struct StoredSpelling {
     let stored: JSONTree
     let known: JSONTree
+    /// Whether elements that the type reads with a loss are paired by their positions, which is wrong for a set.
+    let trustsOrder: Bool
 
     /// Gives each of the `new` values, or else each of its parts, the spelling of an equal old one.
     static func restore(_ old: [StoredSpelling], in new: [JSONTree]) -> [JSONTree] {
@@ -29,7 +31,8 @@ struct StoredSpelling {
                 result[index] = .object(members)
             }
         }
-        return result
+        guard old.contains(where: { $0.known.elements != nil && $0.stored.isTypedDuration }) else { return result }
+        return result.map { $0.asTypedDuration ?? $0 }
     }
 
     /// The pairs for the elements of a list. A set or a dictionary may be written again in another order.
@@ -45,11 +48,9 @@ struct StoredSpelling {
         let isInOrder = stored.count == known.count && known.indices.allSatisfy { origins[$0] ?? $0 == $0 }
         return known.indices.compactMap { index in
             guard let origin = isInOrder && !isAmbiguous(forms[index]) ? index : origins[index],
-                stored[origin].agrees(with: known[index])
-            else {
-                return nil
-            }
-            return StoredSpelling(stored: stored[origin], known: known[index])
+                trustsOrder || stored[origin].agrees(with: known[index])
+            else { return nil }
+            return StoredSpelling(stored: stored[origin], known: known[index], trustsOrder: trustsOrder)
         }
     }
 
@@ -64,7 +65,8 @@ struct StoredSpelling {
         for (key, value) in new.flatMap({ $0.members ?? [:] }) { fields[key, default: ([], [])].new.append(value) }
         for pair in old {
             for (key, known) in pair.known.members ?? [:] {
-                fields[key]?.old.append(StoredSpelling(stored: pair.stored.members?[key] ?? known, known: known))
+                let stored = pair.stored.members?[key] ?? known
+                fields[key]?.old.append(StoredSpelling(stored: stored, known: known, trustsOrder: pair.trustsOrder))
             }
         }
         return fields.mapValues { restore($0.old, in: $0.new)[...] }

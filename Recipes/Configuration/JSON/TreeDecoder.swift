@@ -3,52 +3,34 @@ import ConclaveCore
 
 /// Decodes a type from parsed JSON, and records what the type's decoder asks for.
 ///
-/// Each JSON value that the type reads gets a decoder of its own. Afterwards, these decoders show which objects are
-/// structs (``DefaultFields``), and which keys were missing or unread (``SettingSlips``). They throw the same cases of
-/// `DecodingError` as `JSONDecoder`, but always with the field and the expected type.
+/// Each JSON value that the type reads gets a decoder of its own. Afterwards, these decoders show which keys were
+/// missing or unread (``SettingSlips``). They throw the same cases of `DecodingError` as `JSONDecoder`, but always with
+/// the field and the expected type.
 final class TreeDecoder: Decoder {
-    /// What the keys of an object mean. JSON does not show the difference, but defaults depend on it.
-    enum Kind {
-        /// The type has asked for no keys.
-        case other
-        /// The keys are the fields of a struct, a class or an enum's payload.
-        case fields
-        /// The keys are data, as in a dictionary.
-        case entries
-        /// The keys select the case of an enum.
-        case choice
-    }
-
     let tree: JSONTree
     let codingPath: [any CodingKey]
     /// The decoders of the members that the type has asked for.
     private(set) var members: [[UInt8]: TreeDecoder] = [:]
     /// The keys that the type has asked for in vain.
-    private(set) var absentKeys: [any CodingKey] = []
+    private(set) var absentKeys: [[UInt8]] = []
     /// The decoders of the elements that the type has asked for.
     private(set) var elements: [TreeDecoder] = []
     /// Whether the type has opened the object at all, with a fixed set of keys, and to list the keys that are present.
-    fileprivate var access = (isOpened: false, hasFixedKeys: false, listsKeys: false, listsFixedKeys: false)
-    private var isEnum = false
+    fileprivate var access = (isOpened: false, hasFixedKeys: false, listsKeys: false)
     private var expectedType: (any Decodable.Type)?
 
     init(_ tree: JSONTree, at codingPath: [any CodingKey] = []) { (self.tree, self.codingPath) = (tree, codingPath) }
 
-    var kind: Kind {
-        guard access.isOpened else { return .other }
-        // A wrapper may hide an enum, whose decoder lists its fixed keys to find the one that holds the payload.
-        let isCase = access.listsFixedKeys && tree.members?.count == 1 && tree.members?.first?.value.members != nil
-        return isEnum || isCase ? .choice : access.listsKeys && !access.hasFixedKeys ? .entries : .fields
-    }
+    /// Whether the type has read the keys as fields, and not as data like those of a dictionary.
+    var hasFields: Bool { access.isOpened && (access.hasFixedKeys || !access.listsKeys) }
 
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
         guard tree.members != nil else { throw mismatch(expectedType ?? Key.self) }
         // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
-        let isFixed = Key(stringValue: "\u{0}") == nil
-        (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || isFixed)
-        return KeyedDecodingContainer(Members(decoder: self, isFixed: isFixed))
+        (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || Key(stringValue: "\u{0}") == nil)
+        return KeyedDecodingContainer(Members(decoder: self))
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
@@ -62,9 +44,7 @@ final class TreeDecoder: Decoder {
         if let leaf = try leaf(type) { return leaf }
         expectedType = type
         do {
-            let value = try Value(from: self)
-            if access.isOpened, Mirror(reflecting: value).displayStyle == .enum { isEnum = true }
-            return value
+            return try Value(from: self)
         } catch Swift.DecodingError.dataCorrupted(let refusal)
             where refusal.underlyingError == nil && refusal.codingPath.count == codingPath.count
         {
@@ -88,7 +68,7 @@ final class TreeDecoder: Decoder {
         let name = Array(key.stringValue.utf8)
         if let known = members[name] { return known }
         guard let value = tree.members?[name] else {
-            absentKeys.append(key)
+            absentKeys.append(name)
             return nil
         }
         let member = TreeDecoder(value, at: codingPath + [key])
@@ -127,10 +107,9 @@ private struct SingleValue: SingleValueDecodingContainer {
 
 private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let decoder: TreeDecoder
-    let isFixed: Bool
     var codingPath: [any CodingKey] { decoder.codingPath }
     var allKeys: [Key] {
-        if isFixed { decoder.access.listsFixedKeys = true } else { decoder.access.listsKeys = true }
+        decoder.access.listsKeys = true
         return decoder.tree.sortedMembers.compactMap { Key(stringValue: String(decoding: $0.key, as: UTF8.self)) }
     }
 

@@ -20,11 +20,13 @@ extension TreeDecoder {
         return Set(types.map(ObjectIdentifier.init))
     }()
 
+    static func isLeaf(_ type: Any.Type) -> Bool { leafTypes.contains(ObjectIdentifier(type)) }
+
     /// Decodes a value that has no fields. Returns `nil` for a type that decodes itself.
     func leaf<Value: Decodable>(_ type: Value.Type) throws -> Value? {
         if type == Date.self { return try date() as? Value }
         if type == Duration.self { return try duration() as? Value }
-        guard Self.leafTypes.contains(ObjectIdentifier(type)) else { return nil }
+        guard Self.isLeaf(type) else { return nil }
         if let value = plainValue(type) { return value }
         do {
             return try JSONDecoder().decode(type, from: Data(tree.bytes))
@@ -84,6 +86,16 @@ extension Duration {
 }
 
 extension JSONTree {
+    /// Whether this is a duration with a unit, such as `"30s"`.
+    var isTypedDuration: Bool { asString.flatMap(Duration.init(typed:)) != nil }
+
+    /// The same value with a unit, if this is a duration as `Codable` writes it, and the text would be exact.
+    var asTypedDuration: JSONTree? {
+        guard elements?.count == 2, let duration = try? ValueCoding<Duration>.json.value(bytes) else { return nil }
+        let text = WrittenDuration.text(of: duration)
+        return Duration(typed: text) == duration ? .string(Array(text.utf8)) : nil
+    }
+
     /// A form that is the same for a value as it was typed and as `Codable` writes it again.
     var meaning: JSONTree {
         func number(_ text: String) -> JSONTree {

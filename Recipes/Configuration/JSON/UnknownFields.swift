@@ -5,7 +5,10 @@ import ConclaveCore
 /// The three trees are the *stored* JSON, the *known* JSON that results from decoding and encoding it again, and the
 /// *new* JSON of the changed value. A field is unknown if the stored tree has it and the known tree does not. A field
 /// that the change removed, such as an entry of a dictionary, is in the known tree, and so it stays removed.
-enum UnknownFields {
+struct UnknownFields {
+    /// See ``StoredSpelling/trustsOrder``.
+    let trustsOrder: Bool
+
     /// An entry of a dictionary whose keys are neither `String` nor `Int`. `Codable` writes such a dictionary as a list
     /// of alternating keys and values, in an arbitrary order.
     private struct Entry {
@@ -28,7 +31,7 @@ enum UnknownFields {
     /// Returns the new tree with the stored tree's unknown fields. Unchanged values keep their stored spelling.
     ///
     /// - Throws: if a list has changed so that the unknown fields of its elements cannot be placed.
-    static func merge(stored: JSONTree, known: JSONTree, new: JSONTree) throws(InvalidConfiguration) -> JSONTree {
+    func merge(stored: JSONTree, known: JSONTree, new: JSONTree) throws(InvalidConfiguration) -> JSONTree {
         switch (stored, known, new) {
         case (.object(let stored), .object(let known), .object(var merged)):
             for (key, value) in stored {
@@ -40,13 +43,15 @@ enum UnknownFields {
             }
             return .object(merged)
         case _ where known == new: return stored
-        case (.array(let all), .array(let before), .array(let after)) where exist(in: stored, known: known):
+        case (.string, .array, .array) where stored.isTypedDuration: return new.asTypedDuration ?? new
+        case (.array(let all), .array(let before), .array(let after)) where Self.exist(in: stored, known: known):
             if let known = Entry.all(in: before), let new = Entry.all(in: after) {
                 return .array(try mergeEntries(stored: Entry.all(in: all) ?? [], known: known, new: new))
             }
             return .array(try merge(stored: all, known: before, new: after))
         case (.array, .array, .array(let after)):
-            return .array(StoredSpelling.restore(StoredSpelling(stored: stored, known: known).elements, in: after))
+            let old = StoredSpelling(stored: stored, known: known, trustsOrder: trustsOrder)
+            return .array(StoredSpelling.restore(old.elements, in: after))
         default: return new
         }
     }
@@ -57,7 +62,7 @@ enum UnknownFields {
     }
 
     /// Merges the entries of a dictionary by their keys, and returns them as a list.
-    private static func mergeEntries(
+    private func mergeEntries(
         stored: [Entry], known: [Entry], new: [Entry]
     ) throws(InvalidConfiguration) -> [JSONTree] {
         let sources = Dictionary(grouping: stored) { $0.key.caseless }
@@ -69,7 +74,7 @@ enum UnknownFields {
                 // A UUID is encoded in capitals, however it was stored.
                 let similar = sources[entry.key.caseless] ?? []
                 guard let origin = similar.count == 1 ? similar.first : similar.first(where: { $0.key == entry.key })
-                else { throw refusal }
+                else { throw Self.refusal }
                 key = origin.key
                 value = try merge(stored: origin.value, known: old.value, new: value)
             }
@@ -80,17 +85,17 @@ enum UnknownFields {
 
     /// Merges a list. An element is recognised if it is unchanged, or else by its string fields, such as a name, if
     /// no other element has the same string fields before or after the change.
-    private static func merge(
+    private func merge(
         stored: [JSONTree], known: [JSONTree], new: [JSONTree]
     ) throws(InvalidConfiguration) -> [JSONTree] {
-        guard let stored = arrange(stored, like: known) else { throw refusal }
+        guard let stored = arrange(stored, like: known) else { throw Self.refusal }
         var merged = new
         var (before, after) = (Set(known.indices), Set(new.indices))
         let equals = Dictionary(grouping: known.indices) { known[$0] }
         for (element, targets) in Dictionary(grouping: new.indices, by: { new[$0] }) {
             guard let origins = equals[element] else { continue }
             let areAlike = origins.allSatisfy { stored[$0] == stored[origins[0]] }
-            guard areAlike || origins.count <= targets.count else { throw refusal }
+            guard areAlike || origins.count <= targets.count else { throw Self.refusal }
             for (origin, target) in zip(origins, targets) {
                 merged[target] = try merge(stored: stored[origin], known: element, new: element)
                 before.remove(origin)
@@ -108,12 +113,13 @@ enum UnknownFields {
             after.remove(target)
         }
         // If elements have both gone and come, a new element may be an edited one, which would lose its fields.
-        guard after.isEmpty || !before.contains(where: { exist(in: stored[$0], known: known[$0]) }) else {
-            throw refusal
+        guard after.isEmpty || !before.contains(where: { Self.exist(in: stored[$0], known: known[$0]) }) else {
+            throw Self.refusal
         }
-        let (gone, come) = (
-            before.sorted().map { StoredSpelling(stored: stored[$0], known: known[$0]) }, after.sorted()
-        )
+        let gone = before.sorted().map {
+            StoredSpelling(stored: stored[$0], known: known[$0], trustsOrder: trustsOrder)
+        }
+        let come = after.sorted()
         for (target, element) in zip(come, StoredSpelling.restore(gone, in: come.map { new[$0] })) {
             merged[target] = element
         }
@@ -122,7 +128,7 @@ enum UnknownFields {
 
     /// Returns the stored elements in the order of the known elements, which differs if the type is a `Set`. Returns
     /// `nil` if they cannot be paired.
-    private static func arrange(_ stored: [JSONTree], like known: [JSONTree]) -> [JSONTree]? {
+    private func arrange(_ stored: [JSONTree], like known: [JSONTree]) -> [JSONTree]? {
         guard stored.count == known.count else { return nil }
         if zip(stored, known).allSatisfy({ $0.agrees(with: $1) }) { return stored }
         let names = Set(known.flatMap(\.label.fieldPaths).compactMap(\.first))
@@ -201,8 +207,12 @@ extension JSONTree {
             // A UUID is encoded in capitals, however it was stored.
             return stored.elementsEqual(known) { $0 | 0x20 == $1 | 0x20 }
         case (.literal(let stored), .literal(let known)):
-            let number = Double(String(decoding: stored, as: UTF8.self))
-            return stored == known || number != nil && number == Double(String(decoding: known, as: UTF8.self))
+            // A `Float` is encoded with fewer digits than it may have been stored with.
+            let text = String(decoding: stored, as: UTF8.self)
+            let numbers = [text, Int(text) == nil ? Float(text)?.description : nil].compactMap {
+                $0.flatMap(Double.init)
+            }
+            return stored == known || Double(String(decoding: known, as: UTF8.self)).map(numbers.contains) == true
         default: return true
         }
     }
@@ -229,16 +239,18 @@ extension ValueCoding {
             guard isAcceptedByJSONDecoder(stored) else { return newBytes }
             throw refusal("the stored JSON is malformed or nested too deeply, so its unknown fields cannot be kept")
         }
-        let merged: JSONTree
-        do {
-            merged = try UnknownFields.merge(stored: original, known: known, new: changed)
-        } catch {
-            throw refusal(error.description)
+        for trustsOrder in [true, false] {
+            let result: [UInt8]
+            do {
+                let fields = UnknownFields(trustsOrder: trustsOrder)
+                result = try fields.merge(stored: original, known: known, new: changed).bytes
+            } catch {
+                throw refusal(error.description)
+            }
+            if result == changed.bytes { return newBytes }
+            // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
+            if (try? JSONTree(bytes(value(result))))?.unordered == changed.unordered { return result }
         }
-        let result = merged.bytes
-        if result == changed.bytes { return newBytes }
-        // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
-        if JSONTree(try bytes(value(result)))?.unordered == changed.unordered { return result }
         guard UnknownFields.exist(in: original, known: known) else { return newBytes }
         throw refusal(
             "the stored value has fields that this type does not write, and keeping them would alter the new value")

@@ -25,6 +25,15 @@ package enum WrittenDuration {
         return text.isEmpty ? nil : duration(seconds)
     }
 
+    /// Writes a duration in whole milliseconds, with the largest unit that divides it.
+    package static func text(of duration: Duration) -> String {
+        let milliseconds = duration.wholeMilliseconds
+        for (suffix, seconds) in units where milliseconds != 0 && milliseconds.isMultiple(of: Int64(seconds * 1000)) {
+            return "\(milliseconds / Int64(seconds * 1000))\(suffix)"
+        }
+        return "0s"
+    }
+
     private static func number(_ digits: some StringProtocol) -> Double? {
         guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && ($0.isNumber || $0 == ".") }) else { return nil }
         return Double(digits)

@@ -96,10 +96,11 @@ struct JSONTreeTests {
         var random = SeededRandom(seed: 65)
         for _ in 0..<2_000 {
             let (stored, other) = (Self.tree(depth: 3, &random), Self.tree(depth: 3, &random))
-            #expect(try UnknownFields.merge(stored: stored, known: stored, new: stored) == stored)
-            #expect(try UnknownFields.merge(stored: stored, known: stored, new: other) == other)
+            #expect(try UnknownFields(trustsOrder: true).merge(stored: stored, known: stored, new: stored) == stored)
+            #expect(try UnknownFields(trustsOrder: true).merge(stored: stored, known: stored, new: other) == other)
             // A refusal is a valid result for unrelated trees.
-            _ = try? UnknownFields.merge(stored: stored, known: other, new: Self.tree(depth: 3, &random))
+            _ = try? UnknownFields(trustsOrder: true).merge(
+                stored: stored, known: other, new: Self.tree(depth: 3, &random))
         }
     }
 

@@ -243,6 +243,145 @@ struct TypedSettingTests {
         }
     }
 
+    @Test("A default supplies its fields without ever being decoded, whatever type of key its encoder uses")
+    func defaultIsNotDecoded() throws {
+        struct AnyKey: CodingKey {
+            let stringValue: String
+            var intValue: Int? { nil }
+            init(stringValue: String) { self.stringValue = stringValue }
+            init?(intValue: Int) { nil }
+        }
+        struct Service: Codable, ConfigurationValue {
+            var url = "", pool = Pool(size: 4, idle: 30)
+            init() {}
+            init(from decoder: any Decoder) throws {
+                let fields = try decoder.container(keyedBy: AnyKey.self)
+                url = try fields.decode(String.self, forKey: AnyKey(stringValue: "url"))
+                #expect(!url.isEmpty, "the default has been decoded")
+                pool = try fields.decode(Pool.self, forKey: AnyKey(stringValue: "pool"))
+            }
+            func encode(to encoder: any Encoder) throws {
+                var fields = encoder.container(keyedBy: AnyKey.self)
+                try fields.encode(url, forKey: AnyKey(stringValue: "url"))
+                try fields.encode(pool, forKey: AnyKey(stringValue: "pool"))
+            }
+        }
+        #expect(Self.read(#"{"url":"u"}"#, Service()).value?.pool == Service().pool)
+        #expect(Self.read(#"{"url":"u","pool":{"idle":1}}"#, Service()).value?.pool == Pool(size: 4, idle: 1))
+    }
+
+    @Test("An enum inside a wrapper gains no case from the default")
+    func wrappedEnum() {
+        enum Mode: Codable, Equatable { case on(rate: Int), off }
+        struct Wrapper: Codable, ConfigurationValue {
+            var mode = Mode.on(rate: 1)
+            init() {}
+            init(from decoder: any Decoder) throws { mode = try Mode(from: decoder) }
+            func encode(to encoder: any Encoder) throws { try mode.encode(to: encoder) }
+        }
+        #expect(Self.read(#"{"off":{}}"#, Wrapper()).value?.mode == .off)
+
+        enum Source: Codable, Equatable {
+            case file(Pool), cloud(Pool)
+            enum Keys: CodingKey { case file, cloud }
+            init(from decoder: any Decoder) throws {
+                let fields = try decoder.container(keyedBy: Keys.self)
+                let file = try fields.decodeIfPresent(Pool.self, forKey: .file)
+                self = try file.map(Self.file) ?? .cloud(fields.decode(Pool.self, forKey: .cloud))
+            }
+            func encode(to encoder: any Encoder) throws {
+                var fields = encoder.container(keyedBy: Keys.self)
+                if case .file(let pool) = self { try fields.encode(pool, forKey: .file) }
+                if case .cloud(let pool) = self { try fields.encode(pool, forKey: .cloud) }
+            }
+        }
+        struct Origin: Codable, ConfigurationValue {
+            var source = Source.file(Pool(size: 4, idle: 30))
+            init() {}
+            init(from decoder: any Decoder) throws { source = try Source(from: decoder) }
+            func encode(to encoder: any Encoder) throws { try source.encode(to: encoder) }
+        }
+        let origin = Self.read(#"{"cloud":{"size":1,"idle":2}}"#, Origin()).value
+        #expect(origin?.source == .cloud(Pool(size: 1, idle: 2)))
+    }
+
+    @Test("A hand-written encoder sees its coding path, may throw, and may write one nested container")
+    func handWrittenEncoders() throws {
+        struct Named: Encodable {
+            func encode(to encoder: any Encoder) throws {
+                #expect(encoder.codingPath.map(\.stringValue) == ["inner", "named"])
+                throw CancellationError()
+            }
+        }
+        struct Outer: Encodable {
+            enum Keys: CodingKey { case inner, named, pool }
+            func encode(to encoder: any Encoder) throws {
+                var outer = encoder.container(keyedBy: Keys.self)
+                var inner = outer.nestedContainer(keyedBy: Keys.self, forKey: .inner)
+                try inner.encode(Named(), forKey: .named)
+                try inner.encode(Pool(size: 4, idle: 30), forKey: .pool)
+            }
+        }
+        let complete = Array(#"{"inner":{"named":1,"pool":{"idle":30,"size":4}}}"#.utf8)
+        let fields = try #require(JSONTree(complete).flatMap { DefaultFields.of(Outer(), encodedAs: $0) })
+        for stored in ["{}", #"{"inner":{"pool":{"size":4}}}"#] {
+            #expect(fields.complete(Array(stored.utf8)) { $0 } == complete)
+        }
+    }
+
+    @Test("An update keeps unknown fields beside a list that the type sorts and reads with a loss")
+    func sortedLossyElements() throws {
+        struct Hosts: Codable {
+            var names: [String]
+            init(from decoder: any Decoder) throws {
+                let fields = try decoder.container(keyedBy: CodingKeys.self)
+                names = try fields.decode([String].self, forKey: .names).map { $0.filter { $0 != " " } }.sorted()
+            }
+        }
+        let (coding, stored) = (ValueCoding<Hosts>.typedJSON, Array(#"{"names":[" b"," a"],"new":1}"#.utf8))
+        var hosts = try coding.value(stored)
+        let known = try coding.bytes(hosts)
+        hosts.names.removeLast()
+        let written = try coding.encode(hosts, replacing: known, storedAs: stored, in: "/n")
+        #expect(String(decoding: written, as: UTF8.self) == #"{"names":["a"],"new":1}"#)
+    }
+
+    @Test("An update keeps the text of an element that it reads with a loss, and writes typed durations as text")
+    func lossyElements() throws {
+        enum Colour: String, Codable {
+            case red, other
+            init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+        }
+        struct Sale: Codable {
+            var colour: Colour
+            var length: Duration
+            var share: Float
+        }
+        struct Sales: Codable {
+            var list: [Sale]
+            var wait: Duration
+        }
+        let first = #"{"colour":"purple","length":"60s","share":0.3333333333333333}"#
+        let stored = Array(#"{"list":[\#(first),{"colour":"red","length":"1h","share":1}],"wait":"15s"}"#.utf8)
+        let coding = ValueCoding<Sales>.typedJSON
+        func update(_ change: (inout Sales) -> Void) throws -> String {
+            var sales = try coding.value(stored)
+            let known = try coding.bytes(sales)
+            change(&sales)
+            return String(
+                decoding: try coding.encode(sales, replacing: known, storedAs: stored, in: "/n"), as: UTF8.self)
+        }
+        let changed = try update {
+            $0.list[1].length += .seconds(1_800)
+            $0.wait *= 2
+        }
+        #expect(changed == #"{"list":[\#(first),{"colour":"red","length":"90m","share":1}],"wait":"30s"}"#)
+        // No unit can express these exactly.
+        for wait in [Duration.microseconds(1_500), .seconds(-1), .seconds(Int64.max)] {
+            #expect(try coding.value(Array(update { $0.wait = wait }.utf8)).wait == wait)
+        }
+    }
+
     @Test("A hand-written decoder gets its defaults, even if it lists all keys and refuses the default itself")
     func handWritten() {
         struct Strict: Codable, ConfigurationValue {

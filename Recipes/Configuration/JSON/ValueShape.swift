@@ -1,0 +1,109 @@
+import ConclaveCore
+
+/// Tells which JSON objects in the encoding of a value are structs, and which are dictionaries or enums.
+///
+/// JSON does not show the difference, but defaults depend on it. A struct that lacks a key lacks a field, whereas a
+/// dictionary that lacks a key has no such entry, and an enum has another case. The shape comes from the type's
+/// encoder, because its decoder may never have been meant to see this value.
+final class ValueShape {
+    /// What the keys of an object are: none, the fields of a struct or of an enum's payload, data, or an enum's case.
+    private enum Kind { case other, fields, entries, choice }
+
+    private var kind = Kind.other
+    private var members: [[UInt8]: ValueShape] = [:]
+    /// The plain names of the value's stored properties, which a hand-written encoder may use with any type of key.
+    private var properties: [String] = []
+    /// Whether a stored property is an enum, to whose encoder the value's own may forward.
+    private var holdsEnum = false
+    fileprivate let codingPath: [any CodingKey]
+
+    init(at codingPath: [any CodingKey] = []) { self.codingPath = codingPath }
+
+    /// Returns the fields of `complete`, which is the encoding of the value that this shape describes.
+    func fields(of complete: JSONTree) -> DefaultFields {
+        guard kind != .other, let values = complete.members else { return DefaultFields() }
+        // The type's own conversions may rename keys, for example to snake case.
+        let renamed = Dictionary(members.map { (NearestName.plain($0.key.keyText), $0.value) }) { first, _ in first }
+        let namesProperties = renamed.keys.allSatisfy(properties.contains)
+        let isCase = holdsEnum && !namesProperties && members.count == 1 && members.first?.value.kind != .choice
+        let isStruct = kind == .entries ? namesProperties : kind == .fields && !isCase
+        var fields = DefaultFields(own: isStruct ? values : [:])
+        // An enum with a hand-written encoding may use the same keys for different cases.
+        guard kind != .choice || values.count == 1 else { return fields }
+        for (key, value) in values where value.members != nil {
+            fields.nested[key] = (members[key] ?? renamed[NearestName.plain(key.keyText)])?.fields(of: value)
+        }
+        return fields
+    }
+
+    func record(_ value: some Encodable) {
+        guard !TreeDecoder.isLeaf(type(of: value)) else { return }
+        let mirror = Mirror(reflecting: value)
+        if mirror.displayStyle == .enum { kind = .choice }
+        if mirror.displayStyle == .struct || mirror.displayStyle == .class {
+            let stored = sequence(first: mirror, next: \.superclassMirror).flatMap(\.children)
+            properties = stored.compactMap { $0.label.map(NearestName.plain) }
+            holdsEnum = stored.contains { Mirror(reflecting: $0.value).displayStyle == .enum }
+        }
+        // An encoder may throw without the `userInfo` of the type's own conversion. Its keys until then still count.
+        try? value.encode(to: Recorder(shape: self))
+    }
+
+    fileprivate func member(_ key: any CodingKey) -> ValueShape {
+        let shape = members[Array(key.stringValue.utf8)] ?? ValueShape(at: codingPath + [key])
+        members[Array(key.stringValue.utf8)] = shape
+        return shape
+    }
+
+    fileprivate func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
+        // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
+        if kind == .other || kind == .entries { kind = Key(stringValue: "\u{0}") == nil ? .fields : .entries }
+        return KeyedEncodingContainer(KeyedRecorder(shape: self))
+    }
+}
+
+// The containers spell out the methods for 128-bit integers, because the protocols' own versions only throw.
+
+private struct Recorder: Encoder, SingleValueEncodingContainer, UnkeyedEncodingContainer {
+    let shape: ValueShape
+    /// The elements of a list get no defaults.
+    var isList = false
+    var codingPath: [any CodingKey] { shape.codingPath }
+    var count: Int { 0 }
+    var userInfo: [CodingUserInfoKey: Any] { [:] }
+
+    func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
+        shape.container(keyedBy: type)
+    }
+    func nestedContainer<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
+        container(keyedBy: type)
+    }
+    func unkeyedContainer() -> any UnkeyedEncodingContainer { Self(shape: ValueShape(at: codingPath), isList: true) }
+    func nestedUnkeyedContainer() -> any UnkeyedEncodingContainer { self }
+    func singleValueContainer() -> any SingleValueEncodingContainer { self }
+    func superEncoder() -> any Encoder { self }
+    func encodeNil() {}
+    func encode(_ value: Int128) {}
+    func encode(_ value: UInt128) {}
+    func encode<Value: Encodable>(_ value: Value) { if !isList { shape.record(value) } }
+}
+
+private struct KeyedRecorder<Key: CodingKey>: KeyedEncodingContainerProtocol {
+    let shape: ValueShape
+    var codingPath: [any CodingKey] { shape.codingPath }
+
+    func encodeNil(forKey key: Key) {}
+    func encode(_ value: Int128, forKey key: Key) {}
+    func encode(_ value: UInt128, forKey key: Key) {}
+    func encode<Value: Encodable>(_ value: Value, forKey key: Key) { shape.member(key).record(value) }
+    func nestedContainer<Nested: CodingKey>(
+        keyedBy type: Nested.Type, forKey key: Key
+    ) -> KeyedEncodingContainer<Nested> { shape.member(key).container(keyedBy: type) }
+    func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
+        superEncoder(forKey: key).unkeyedContainer()
+    }
+    func superEncoder() -> any Encoder { Recorder(shape: shape.member(SuperKey.super)) }
+    func superEncoder(forKey key: Key) -> any Encoder { Recorder(shape: shape.member(key)) }
+}
+
+private enum SuperKey: CodingKey { case `super` }

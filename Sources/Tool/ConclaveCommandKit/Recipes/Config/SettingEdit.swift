@@ -14,8 +14,8 @@ package struct SettingEdit {
         do {
             let document = try JSONDocument(new)
             noteRepetition(in: document)
-            noteDropped(
-                Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
+            note(
+                "drops", Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
                 "; --merge changes only the given fields")
         } catch {
             let consequence = "so subscribers that expect JSON will ignore it: \(error)"
@@ -44,25 +44,9 @@ package struct SettingEdit {
         let replaced = Self.keys(of: stored.tree, missingIn: merged).filter { key in
             key.parent.reduce(changes.tree) { $0[$1] }.members == nil
         }
-        noteDropped(replaced, ", because it replaces their object")
-        // Subscribers cannot notice such a slip, because the real field is still there.
-        for (added, parent) in Self.keys(of: changes.tree, missingIn: stored.tree).prefix(Self.keysShown) {
-            guard let meant = Self.path(resembling: added, in: stored.tree) else { continue }
-            let nested = meant.map { Self.text([$0]) }.reversed().joined(separator: " inside ")
-            warnings.append("the key \(Self.text(parent + [added])) is new; did you mean \(nested)?")
-        }
-    }
-
-    /// Returns the path of a stored key whose name or dotted path is almost `name`. Numbered keys are not alike.
-    private static func path(resembling name: String, in tree: JSONTree, below parent: [String] = []) -> [String]? {
-        guard name.count > 2, name.last?.isNumber == false else { return nil }
-        for (key, value) in tree.sortedMembers {
-            let text = String(decoding: key, as: UTF8.self)
-            let own = parent + [text]
-            if NearestName.areAlike(name, text) || name == own.joined(separator: ".") { return own }
-            if let found = path(resembling: name, in: value, below: own) { return found }
-        }
-        return nil
+        note("drops", replaced, ", because it replaces their object")
+        // Subscribers cannot notice a wrong name, because the real field is still there.
+        note("adds", Self.keys(of: merged, missingIn: stored.tree), "; readers ignore a key that they do not know")
     }
 
     private mutating func noteRepetition(in document: JSONDocument, _ subject: String = "VALUE") {
@@ -71,11 +55,11 @@ package struct SettingEdit {
         warnings.append("\(subject) repeats the key \(name) at \(place), and only its first value counts")
     }
 
-    private mutating func noteDropped(_ keys: [(name: String, parent: [String])], _ advice: String) {
+    private mutating func note(_ verb: String, _ keys: [(name: String, parent: [String])], _ advice: String) {
         guard !keys.isEmpty else { return }
         let names = keys.prefix(Self.keysShown).map { Self.text($0.parent + [$0.name]) }.joined(separator: ", ")
         let rest = keys.count > Self.keysShown ? " and \(keys.count - Self.keysShown) more" : ""
-        warnings.append("the new value drops \(names)\(rest)\(advice)")
+        warnings.append("the new value \(verb) \(names)\(rest)\(advice)")
     }
 
     /// Returns the keys of `tree`, at any depth outside lists, that `other` lacks.

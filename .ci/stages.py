@@ -18,7 +18,7 @@ TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platfo
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,old_followers,reconnections,"
-               "fencing,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
+               "fencing,histories,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*}.py Tests/Interop/interop/{deployments,production,recovery}")
 SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")

@@ -122,12 +122,12 @@ package enum RecipeLimits {
     // MARK: Configuration
 
     package static let history = Limit(
-        "revisions, or versions of a set, that are kept", VersionName.historyLimit, .nodes,
+        "revisions, or versions of a set, that are kept", ConfigurationHistory.largestLimit, .nodes,
         beyond: "Only this many are kept, whatever is configured.",
         reason: "Every publication lists their names.")
 
     package static let deletedRevisions = Limit(
-        "old revisions deleted with one publication", 100, .nodes,
+        "old revisions deleted with one publication", ConfigurationHistory.deletionLimit, .nodes,
         beyond: "The next publications delete the others.",
         reason: "Other requests wait while a server applies a transaction.")
 

@@ -17,8 +17,8 @@ public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
     /// How many revisions are kept for rollback, including the current one. The maximum is 10,000, and the default of 0
     /// keeps no history.
     ///
-    /// All publishers of a path should use the same number. A publisher that keeps no history leaves gaps in the
-    /// history that the others write.
+    /// The history stores the last number that a publisher has given, for the tool and the console. A publisher also
+    /// records the value that it replaces, if that is missing. The entries get the ACL of the value's node.
     public var historyLimit: Int
     /// The file in which to store the newest valid revision; `nil` for none. ``SharedConfiguration/lastKnownGood``
     /// returns the stored revision until one has been read from a server.

@@ -2,8 +2,7 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// The transaction that publishes a revision together with its history entry, so that the history holds exactly the
-/// published revisions.
+/// The transaction that adds a revision to a ``ConfigurationHistory``.
 ///
 /// The transaction also deletes entries beyond the history limit. For a large value the deletions follow in the
 /// background instead, so that a value that once fitted the request size limit always fits.
@@ -11,8 +10,6 @@ struct RevisionWrite: Sendable {
     let operations: [WriteOperation]
     /// The paths of old entries that the caller must delete after the transaction has succeeded.
     let leftovers: [String]
-    /// The versions in the history after the write; `nil` if they are not contiguous.
-    let kept: ClosedRange<Int32>?
 
     /// Returns the path of the history node for the value at `path`.
     static func history(of path: String) -> String { ConfigurationChild.history.path(below: path) }
@@ -22,40 +19,36 @@ struct RevisionWrite: Sendable {
         NodePath.text(of: VersionName(version).text, below: history(of: path))
     }
 
-    /// Builds the transaction for the first revision, which creates the node and its history.
-    init(first bytes: [UInt8], at path: String, acl: [ACL] = .clientDefault) {
-        operations = [
-            .create(path, bytes, acl: acl), .create(Self.history(of: path), [], acl: acl),
-            .create(Self.entry(0, of: path), bytes, acl: acl),
-        ]
-        (leftovers, kept) = ([], 0...0)
+    /// Returns the ACL of a new history node, with which every client that may write the value can also record it.
+    static func historyACL(for value: [ACL]) -> [ACL] {
+        value.map {
+            ACL($0.permissions.union($0.permissions.contains(.write) ? [.create, .delete] : []), for: $0.identity)
+        }
     }
 
-    /// Builds the transaction that replaces an existing revision.
+    /// Builds the transaction for the first revision, which creates the node and its history.
+    init(first bytes: [UInt8], at path: String, limit: Int, acl: [ACL] = .clientDefault) {
+        operations = [
+            .create(path, bytes, acl: acl),
+            .create(Self.history(of: path), ConfigurationHistory.data(limit: limit), acl: Self.historyACL(for: acl)),
+            .create(Self.entry(0, of: path), bytes, acl: acl),
+        ]
+        leftovers = []
+    }
+
+    /// Builds the transaction that records `bytes` as `version`, in place of any entry that this version has.
     ///
-    /// - Parameters:
-    ///   - version: the version that the node must currently have.
-    ///   - names: the names of the existing history entries.
-    ///   - limit: how many entries are kept, at least 1.
+    /// - Parameter step: the operation that gives the value this version, or checks that it has it.
     init(
-        _ bytes: [UInt8], at path: String, over version: Int32, names: [String], limit: Int, acl: [ACL] = .clientDefault
+        _ bytes: [UInt8], as version: Int32, of path: String, after step: WriteOperation, entries: [VersionName],
+        limit: Int, acl: [ACL] = .clientDefault
     ) {
-        let new = version &+ 1
-        let versions = names.compactMap { VersionName($0)?.version }
-        let old = versions.filter { $0 != new }.sorted { UInt32(bitPattern: $0) < UInt32(bitPattern: $1) }
-        let surplus = old.dropLast(limit - 1).prefix(RecipeLimits.deletedRevisions.value).map {
-            Self.entry($0, of: path)
-        }
-        let oldest = old.dropFirst(surplus.count).first ?? new
-        let isWhole = 0 <= oldest && oldest <= new && Int(new - oldest) == old.count - surplus.count
-        kept = isWhole ? oldest...new : nil
-        let isLarge = bytes.count >= RecipeLimits.largeItem.value
-        leftovers = isLarge ? surplus : []
-        var deletions = isLarge ? [] : surplus
-        // An entry for the new version can exist only if it was created manually. Replace it.
-        if versions.contains(new) { deletions.append(Self.entry(new, of: path)) }
+        let (new, isLarge) = (VersionName(version), bytes.count >= RecipeLimits.largeItem.value)
+        let surplus = ConfigurationHistory.surplus(among: entries, adding: new, limit: limit)
+        leftovers = isLarge ? surplus.map { Self.entry($0.version, of: path) } : []
+        let deletions = (isLarge ? [] : surplus) + entries.filter { $0 == new }
         operations =
-            [.setData(path, bytes, version: version)] + deletions.map { .delete($0) }
-            + [.create(Self.entry(new, of: path), bytes, acl: acl)]
+            [step] + deletions.map { .delete(Self.entry($0.version, of: path)) }
+            + [.create(Self.entry(version, of: path), bytes, acl: acl)]
     }
 }

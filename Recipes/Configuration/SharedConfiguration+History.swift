@@ -3,9 +3,11 @@ import ConclaveCore
 import RecipeLayouts
 
 extension SharedConfiguration {
-    /// Returns the stored revisions, newest first. Any that fail decoding or validation are skipped and reported.
+    /// Returns the stored revisions, newest first. Any that this client may not read, or that fail decoding or
+    /// validation, are skipped and reported.
     ///
-    /// Only publishers that set ``ConfigurationOptions/historyLimit`` add to the history.
+    /// Only publishers that set ``ConfigurationOptions/historyLimit`` add to the history. A revision that was recorded
+    /// only when it was replaced has the zxid and the time of that recording.
     ///
     /// - Parameter limit: the maximum number of revisions to read.
     /// - Cost: one request for the names and one for each revision.
@@ -17,33 +19,28 @@ extension SharedConfiguration {
         _ limit: Int, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> [ConfigurationRevision<Value>] {
         let parent = RevisionWrite.history(of: path)
-        let names: [String]
-        do {
-            names = try await client.children(of: parent).names
-        } catch let error where error.code == .noNode {
-            return []
-        }
+        let names = try await client.childrenIfPresent(of: parent).sorted()
         let wanted = names.compactMap { VersionName($0) }.reversed().prefix(max(0, limit))
         var revisions: [ConfigurationRevision<Value>] = []
         // Read the entries one at a time, because together they might exceed the size limit of a reply.
         for name in wanted {
+            let omission = "version \(name.version) is left out of the history"
+            let node: NodeData?
             do {
-                let node = try await client.data(at: NodePath.text(of: name.text, below: parent))
-                let value: Value
-                do {
-                    value = try self.value(of: node.bytes)
-                } catch {
-                    report(error, "version \(name.version) is left out of the history")
-                    continue
-                }
-                // The transaction that published the revision also created this entry, so `czxid` and `ctime` describe
-                // the revision.
+                node = try await client.dataIfPresent(at: NodePath.text(of: name.text, below: parent))
+            } catch let error where error.code == .noAuth {
+                report(error, omission)
+                continue
+            }
+            // A concurrent publication may have pruned the entry.
+            guard let node else { continue }
+            do {
                 revisions.append(
                     ConfigurationRevision(
-                        value: value, version: name.version, zxid: node.stat.czxid, writtenMilliseconds: node.stat.ctime
-                    ))
-            } catch let error where error.code == .noNode {
-                // A concurrent publication has pruned this entry.
+                        value: try value(of: node.bytes), version: name.version, zxid: node.stat.czxid,
+                        writtenMilliseconds: node.stat.ctime))
+            } catch {
+                report(error, omission)
             }
         }
         return revisions
@@ -83,71 +80,37 @@ extension SharedConfiguration {
         } catch let error where error.code == .badArguments {
             throw ZooKeeperError(
                 error.code, path: path,
-                message: "a value of \(bytes.count) bytes is sent twice, for the node and for its history: "
-                    + error.message, underlying: error.underlying)
+                message: "a history needs a request with the present value, and one with the new value of "
+                    + "\(bytes.count) bytes twice: " + error.message, underlying: error.underlying)
         }
     }
 
     private func write(
         _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
-        if let stat = try await writeFromCache(bytes, expecting: expectation, attempt) { return stat }
         var conflicts = 0
         while true {
             do throws(ZooKeeperError) {
-                switch expectation {
-                case .nothing: return try await writeFirst(bytes, attempt)
-                case .version(let version):
-                    return try await write(bytes, over: version, names: try await historyNames(attempt.client), attempt)
-                case .anything:
-                    var pipeline = Pipeline(attempt.client)
-                    let (node, listing) = (
-                        pipeline.exists(path), pipeline.names(below: RevisionWrite.history(of: path))
-                    )
-                    await pipeline.send()
-                    guard let stat = try await node.value() else { return try await writeFirst(bytes, attempt) }
-                    let names =
-                        if let listed = try await listing.valueIfPresent() { listed.names } else {
-                            try await historyNames(attempt.client)
-                        }
-                    return try await write(bytes, over: stat.version, names: names, attempt)
-                }
+                let stat =
+                    expectation == .nothing ? nil : try await replace(with: bytes, expecting: expectation, attempt)
+                if let stat { return stat }
+                if case .version = expectation { throw ZooKeeperError(.noNode, path: path) }
+                return try await writeFirst(bytes, attempt)
             } catch {
-                guard [.badVersion, .nodeExists, .noNode].contains(error.code) else { throw error }
-                let isWorthRepeating =
-                    switch expectation {
-                    // A conflict means that another publisher has succeeded, so retrying cannot livelock.
-                    case .anything: true
-                    // A conflict on the value itself is final. A conflict in the history can only come from a manual
-                    // edit, and is retried.
-                    case .version: error.path != path
-                    case .nothing: false
-                    }
+                // A conflict means that another publisher has succeeded, so retrying cannot livelock. Only a conflict on
+                // the value itself shows that an expectation is not met.
                 conflicts += 1
-                guard isWorthRepeating, conflicts <= RecipeLimits.publications.value else { throw error }
+                guard [.badVersion, .nodeExists, .noNode].contains(error.code),
+                    expectation == .anything || expectation != .nothing && error.path != path,
+                    conflicts <= RecipeLimits.publications.value
+                else { throw error }
             }
         }
     }
 
-    /// Publishes without reading first, using the history cached from this session's last publication. Returns `nil` if
-    /// that cache is missing or outdated.
-    private func writeFromCache(
-        _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> Stat? {
-        let known = attempt.client.locals[KnownNodes.self].histories
-        guard let kept = known[path], expectation == .anything || expectation == .version(kept.upperBound) else {
-            return nil
-        }
-        known[path] = nil
-        do {
-            return try await write(bytes, over: kept.upperBound, names: kept.map { VersionName($0).text }, attempt)
-        } catch let error where [.badVersion, .nodeExists, .noNode].contains(error.code) {
-            return nil
-        }
-    }
-
     private func writeFirst(_ bytes: [UInt8], _ attempt: Attempt) async throws(ZooKeeperError) -> Stat {
-        let write = RevisionWrite(first: bytes, at: path, acl: acl)
+        let write = RevisionWrite(
+            first: bytes, at: path, limit: options.historyLimit, acl: attempt.client.resolved(acl))
         try await Parents.around(path, with: attempt.client, acl: acl) { () async throws(ZooKeeperError) in
             _ = try await attempt.client.transaction(write.operations)
         }
@@ -156,40 +119,65 @@ extension SharedConfiguration {
         guard let stat = try await attempt.client.exists(RevisionWrite.entry(0, of: path)) else {
             throw ZooKeeperError(.connectionLoss, path: path)
         }
-        attempt.client.locals[KnownNodes.self].histories[path] = write.kept
         return stat
     }
 
-    private func write(
-        _ bytes: [UInt8], over version: Int32, names: [String], _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> Stat {
-        let write = RevisionWrite(
-            bytes, at: path, over: version, names: names, limit: options.historyLimit, acl: acl)
-        guard case .dataSet(let stat)? = try await attempt.client.transaction(write.operations).first else {
-            throw ZooKeeperError(.protocolViolation, path: path)
+    /// Replaces the value, and records both revisions. Returns `nil` if there is no node.
+    private func replace(
+        with bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Stat? {
+        let (client, history, limit) = (attempt.client, RevisionWrite.history(of: path), options.historyLimit)
+        // Nothing is cached between publications, because a transaction cannot check that the value's ACL is unchanged.
+        var pipeline = Pipeline(client)
+        pipeline.sync(path)
+        let (node, access) = (pipeline.exists(path), pipeline.acl(of: path))
+        let (folder, listing) = (pipeline.data(at: history), pipeline.names(below: history))
+        await pipeline.send()
+        guard let old = try await node.value() else { return nil }
+        guard expectation == .anything || expectation == .version(old.version) else {
+            throw ZooKeeperError(.badVersion, path: path)
         }
-        attempt.client.locals[KnownNodes.self].histories[path] = write.kept
-        for entry in write.leftovers { attempt.removePersistent(entry) }
-        return stat
-    }
+        // A client may be allowed to write a node that it may not read. A lost connection fails the next reply too.
+        let listed = (try? await access.value()) ?? []
+        let acl = client.copy(of: listed, resolvingWith: acl)
+        let (stored, wanted) = (try await folder.valueIfPresent(), ConfigurationHistory.data(limit: limit))
+        var entries = try await listing.valueIfPresent()?.names.compactMap { VersionName($0) } ?? []
+        // The history's node is persistent, so it also keeps the value's node from being removed as a container.
+        if stored == nil { try await client.create(history, wanted, acl: RevisionWrite.historyACL(for: acl)) }
 
-    /// Lists the history entries, creating the history node if it is missing. That node is persistent, so it also keeps
-    /// the value's node from being removed as an empty container.
-    private func historyNames(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> [String] {
-        let history = RevisionWrite.history(of: path)
-        while true {
-            do {
-                return try await client.children(of: history).names
-            } catch let error where error.code == .noNode {
-                // The history node is missing, and the next statement creates it.
-            }
-            do {
-                try await client.create(history, [], acl: acl)
-            } catch let error where error.code == .nodeExists {
-                continue
-            } catch let error where error.code == .noNode {
-                throw ZooKeeperError(.noNode, path: path)
-            }
+        func readable(_ path: String) async throws(ZooKeeperError) -> NodeData? {
+            if case .data(let node) = try await client.read([.data(path)])[0] { node } else { nil }
         }
+        func record(_ bytes: [UInt8], as version: Int32, after step: WriteOperation) async throws(ZooKeeperError)
+            -> OperationResult?
+        {
+            let write = RevisionWrite(
+                bytes, as: version, of: path, after: step, entries: entries, limit: limit, acl: acl)
+            let result = try await client.transaction(write.operations).first
+            for entry in write.leftovers { attempt.removePersistent(entry) }
+            let gone = ConfigurationHistory.surplus(among: entries, adding: VersionName(version), limit: limit)
+            entries = entries.filter { !gone.contains($0) && $0.version != version } + [VersionName(version)]
+            return result
+        }
+        // An entry that this client cannot read counts as missing, because its writer may not have known this client's
+        // hash. Only a client that knows the whole ACL replaces it, or others would lose their access.
+        let (entry, isWhole) = (RevisionWrite.entry(old.version, of: path), acl.count == listed.count)
+        let isOpen = acl == .open || !isWhole ? true : try await readable(entry) != nil
+        if ConfigurationHistory.lacks(old, among: isOpen ? entries : [], limit: limit),
+            let value = try await readable(path),
+            !isVacant(value)
+        {
+            // This is a transaction of its own, because the value may not fit into a request beside its successor.
+            _ = try await record(value.bytes, as: old.version, after: .check(path, version: old.version))
+        }
+        let result = try await record(bytes, as: old.version &+ 1, after: .setData(path, bytes, version: old.version))
+        guard case .dataSet(let stat)? = result else { throw ZooKeeperError(.protocolViolation, path: path) }
+        if let stored, stored.bytes != wanted,
+            stored.bytes.isEmpty || ConfigurationHistory.limit(in: stored.bytes) != nil
+        {
+            // The value is published, so a failure is ignored. The next publisher stores its limit.
+            _ = try? await client.setData(at: history, to: wanted)
+        }
+        return stat
     }
 }

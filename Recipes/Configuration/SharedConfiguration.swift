@@ -55,7 +55,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - client: the session that reads and publishes.
     ///   - path: the node; it need not exist yet.
     ///   - options: history, backup file and validation.
-    ///   - acl: the access control list of the nodes that publishing creates.
+    ///   - acl: the access control list of the nodes that publishing creates. A history gets that of its value.
     public convenience init(
         _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value> = .init(),
         acl: [ACL] = .clientDefault

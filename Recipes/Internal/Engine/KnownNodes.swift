@@ -40,7 +40,5 @@ final class KnownNodes: SessionLocal {
     let idVersions = Table<Int32?>()
     /// The time until which each parent is assumed to exist; see ``ParentCreator``.
     let parents = Table<Instant>()
-    /// The range of revisions in each configuration's history after this session's last publication.
-    let histories = Table<ClosedRange<Int32>>()
     let firstCome = Table<FirstComeParent.CachedState>()
 }

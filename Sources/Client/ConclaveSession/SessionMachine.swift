@@ -147,6 +147,9 @@ package struct SessionMachine: Sendable {
     /// Whether ``confirmsPings`` is still undecided on this connection. The reply to any request decides it.
     package var awaitsConfirmation: Bool { keepAlive.awaitsConfirmation }
 
+    /// The credentials that the session sends on each connection.
+    package var credentials: [SessionCredential] { authentication.all }
+
     /// The number of registered watchers.
     package var watcherCount: Int { watches.count }
 

@@ -14,7 +14,7 @@ import typing
 from . import harness, jute, releases
 
 #: Those that are done quickly come first.
-MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
+MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
            "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
            "tls", "logins", "reconnections", "endings", "old_followers", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",

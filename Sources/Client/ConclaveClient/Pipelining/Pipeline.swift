@@ -90,6 +90,16 @@ package struct Pipeline {
         }
     }
 
+    package mutating func acl(of path: String) -> Pending<[ACL]> {
+        add("getACL", path) { driver, outcome throws(ZooKeeperError) in
+            let reply = try driver.body(outcome, "getACL", path)
+            guard case .acl(let acl, _) = reply else { throw driver.unexpected(reply, "getACL", path) }
+            return acl
+        } request: { driver throws(ZooKeeperError) in
+            .getACL(path: try driver.fullPath(path, for: "getACL"))
+        }
+    }
+
     /// Lists a node's children unsorted, because sorting a long list takes longer than fetching it.
     ///
     /// - Parameter scope: the children that the caller needs. A Conclave server may omit the others, which the caller

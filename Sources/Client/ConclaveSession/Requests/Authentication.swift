@@ -15,6 +15,8 @@ struct Authentication: Sendable {
         self.credentials = credentials.prefix(SessionCredential.limit).map { ($0, nil) }
     }
 
+    var all: [SessionCredential] { credentials.map(\.credential) }
+
     /// Adds a credential, together with the call that waits for its reply. Duplicates are not merged.
     /// - Returns: `false` if the session already has the maximum number of credentials.
     mutating func add(_ credential: SessionCredential, waiter: RequestID) -> Bool {
@@ -26,7 +28,7 @@ struct Authentication: Sendable {
     /// Marks all credentials as in flight, and returns them for sending on a new connection.
     mutating func sendAll() -> [SessionCredential] {
         inFlight = Array(credentials.indices)
-        return credentials.map(\.credential)
+        return all
     }
 
     /// Marks the most recently added credential as in flight.

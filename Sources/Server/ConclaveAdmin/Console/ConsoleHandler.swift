@@ -137,7 +137,7 @@ struct ConsoleHandler {
             return perform(try recipes.transaction(for: action, request), caller, connection)
         }
         let path = try path(in: request)
-        let make: ([UInt8]) -> ClientRequest
+        let make: ([UInt8]) throws(HTTPError) -> ClientRequest
         if operation == "create" {
             guard let parent = path.parent.flatMap({ context.server.tree.find($0) }) else {
                 throw HTTPError(404, "the parent is missing")
@@ -154,13 +154,17 @@ struct ConsoleHandler {
             if operation == "acl" {
                 return perform(.setACL(path: path, acl: try acl(in: request), version: version), caller, connection)
             }
-            make = {
+            make = { data throws(HTTPError) in
                 operation == "set"
-                    ? RecipeWrites.setting($0, at: path, version: version, in: context.server.tree)
+                    ? try RecipeWrites.setting(data, at: path, version: version, in: context.server.tree)
                     : .delete(path: path, version: version)
             }
         }
-        connection.readBody(limitBytes: HTTPLimits.data.value) { [self] in perform(make($0), caller, connection) }
+        connection.readBody(limitBytes: HTTPLimits.data.value) { [self] data in
+            do throws(HTTPError) { perform(try make(data), caller, connection) } catch {
+                connection.respond(error.response())
+            }
+        }
     }
 
     /// Throws if the node was deleted and recreated since the page showed it. Versions restart in a recreated node, so

@@ -35,27 +35,46 @@ enum RecipeWrites {
 
     // MARK: Publishing
 
-    /// Returns a request that sets a node's data. For a configuration with a history, the same transaction adds the
-    /// revision.
+    /// Returns a request that sets a node's data. If the node has a ``ConfigurationHistory``, the same transaction
+    /// records the change.
     ///
     /// The history is detected without ACL checks. If the caller may not add to it, the whole write therefore fails, as
     /// it would for a publisher.
-    static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) -> ClientRequest {
+    static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) throws(HTTPError)
+        -> ClientRequest
+    {
         guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
             let history = root[ConfigurationChild.history], let folder = history.path,
-            let listed = history.stat, let newest = history.youngest(1).first,
-            let name = VersionName(String(bytes: newest.name)),
-            name.isNewest(
-                ofHistory: listed, of: stat, holdsValue: !newest.preview.isEmpty && newest.preview == root.preview)
+            let limit = limit(of: history, below: root), version == -1 || version == stat.version
         else { return .setData(path: path, data: data, version: version) }
-        let old = version == -1 ? stat.version : version
-        // Apply only the global history limit. The publishers' own limit is not stored in the tree, and the next
-        // publisher trims the history to it.
-        let surplus = history.oldest(history.childCount >= VersionName.historyLimit ? 1 : 0).compactMap(\.path)
-        var writes: [ClientRequest] = [.setData(path: path, data: data, version: old)]
-        writes += surplus.map { .delete(path: $0, version: -1) }
-        writes.append(create(folder.appending(VersionName(old &+ 1).text.utf8), data, like: root))
-        return .multi(writes)
+        var entries = history.oldest(history.childCount).compactMap { VersionName(String(bytes: $0.name)) }
+        var writes: [ClientRequest] = [.setData(path: path, data: data, version: stat.version)]
+        let name = VersionName(stat.version)
+        let hasACL = history.child(name.text.utf8).map { tree.acl(of: $0.index) == tree.acl(of: root.index) }
+        if ConfigurationHistory.lacks(stat, among: hasACL == true ? entries : [], limit: limit) {
+            guard stat.dataLength <= HTTPLimits.data.value else {
+                throw HTTPError(413, "the present value is too large for the console to record; use 'conclave config'")
+            }
+            let entry = folder.appending(name.text.utf8)
+            if hasACL == nil { entries.append(name) } else { writes.append(.delete(path: entry, version: -1)) }
+            writes.append(create(entry, root.data(limitBytes: HTTPLimits.data.value), like: root))
+        }
+        let new = VersionName(stat.version &+ 1)
+        writes += ConfigurationHistory.surplus(among: entries, adding: new, limit: limit).map {
+            .delete(path: folder.appending($0.text.utf8), version: -1)
+        }
+        return .multi(writes + [create(folder.appending(new.text.utf8), data, like: root)])
+    }
+
+    /// Returns the limit of a history, or `nil` if the node is none.
+    private static func limit(of history: RecipeNode, below root: RecipeNode) -> Int? {
+        if let limit = ConfigurationHistory.limit(in: history.preview) { return limit }
+        guard let stat = root.stat, let listed = history.stat, let newest = history.youngest(1).first,
+            let name = VersionName(String(bytes: newest.name)),
+            ConfigurationHistory.isHistory(
+                listed, newest: name, of: stat, holdsValue: !newest.preview.isEmpty && newest.preview == root.preview)
+        else { return nil }
+        return ConfigurationHistory.largestLimit
     }
 
     static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {
@@ -66,7 +85,7 @@ enum RecipeWrites {
         guard size <= HTTPLimits.data.value else {
             throw HTTPError(413, "the value is too large for the console; use 'conclave config rollback'")
         }
-        return setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: root.view.tree)
+        return try setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: root.view.tree)
     }
 
     // MARK: Dead letters

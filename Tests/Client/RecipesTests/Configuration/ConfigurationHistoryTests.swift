@@ -52,7 +52,20 @@ struct ConfigurationHistoryTests {
                 try await limits.publish(Limits(rate: 2), expecting: .nothing)
             }
             let new = try await limits.publish(Limits(rate: 2), expecting: .version(0))
-            #expect(try await limits.history() == [new])
+            let kept = try await limits.history()
+            #expect(kept.first == new && kept.map(\.value.rate) == [2, 1])
+        }
+    }
+
+    @Test("A value that is too large to be sent beside its successor is recorded, and can be restored")
+    func large() async throws {
+        try await Live.run { live in
+            let (client, large) = (try await live.connect(), [UInt8](repeating: 1, count: 900_000))
+            let plain = SharedConfiguration<[UInt8]>(client, at: live.path)
+            try await plain.publish(large)
+            try await SharedConfiguration<[UInt8]>(client, at: live.path, options: .init(historyLimit: 2))
+                .publish(Array(repeating: 2, count: 400_000))
+            #expect(try await plain.rollBack(to: 0).value == large)
         }
     }
 

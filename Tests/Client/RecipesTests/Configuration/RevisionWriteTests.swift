@@ -17,8 +17,10 @@ struct RevisionWriteTests {
     }
 
     private static func write(over version: Int32, _ entries: [Int32], keeping limit: Int) -> [WriteOperation] {
-        let names = ["README"] + entries.map { VersionName($0).text }
-        return RevisionWrite([7], at: "/v", over: version, names: names, limit: limit).operations
+        let step = WriteOperation.setData("/v", [7], version: version)
+        return RevisionWrite(
+            [7], as: version &+ 1, of: "/v", after: step, entries: entries.map { VersionName($0) }, limit: limit
+        ).operations
     }
 
     @Test("A publish deletes the oldest history entries beyond the limit, and replaces a stray entry of its version")

@@ -159,14 +159,14 @@ struct RoundTripTests {
         }
     }
 
-    @Test("The latest publisher publishes with history in one round trip, and still detects another publisher")
+    @Test("A publication with history takes one round trip to read the ACL and one to write, and detects a rival")
     func history() async throws {
         try await Live.run { live in
             let options = ConfigurationOptions<String>(historyLimit: 3)
             let mine = SharedConfiguration<String>(try await live.connect(), at: live.path, options: options)
             let theirs = SharedConfiguration<String>(try await live.connect(), at: live.path, options: options)
             try await mine.publish("0")
-            for value in 1...4 { #expect(try await StepLog.roundTrips { try await mine.publish("\(value)") } == 1) }
+            for value in 1...4 { #expect(try await StepLog.roundTrips { try await mine.publish("\(value)") } == 2) }
             try await theirs.publish("5")
             await #expect(throws: ZooKeeperError.self) { try await mine.publish("stale", expecting: .version(4)) }
             try await mine.publish("6")

@@ -84,9 +84,10 @@ struct QueuePaddingTests {
     func values() {
         for size in [RecipeLimits.largeItem.value, 500_000] {
             let bytes = [UInt8](repeating: 1, count: size)
-            let first = RevisionWrite(first: bytes, at: "/c/v")
-            let names = (0...400).map { VersionName($0).text }
-            let later = RevisionWrite(bytes, at: "/c/v", over: 400, names: names, limit: 3)
+            let first = RevisionWrite(first: bytes, at: "/c/v", limit: 3)
+            let later = RevisionWrite(
+                bytes, as: 401, of: "/c/v", after: .setData("/c/v", bytes, version: 400),
+                entries: (0...400).map { VersionName($0) }, limit: 3)
             #expect(Self.length(later.operations, below: "") <= Self.length(first.operations, below: ""))
             #expect(later.leftovers.count == RecipeLimits.deletedRevisions.value)
         }

@@ -14,7 +14,7 @@ enum ValueCards {
         content.say("Version \(stat.version) is in force", .soft, mayPublish ? .action("edit", "Edit", own) : .empty)
         content.facts(["Value": .data(of: root), "Written": .time(stat.mtime)])
         if let history, history.stat != nil, !history.lists(VersionName(stat.version).text.utf8) {
-            content.say("It is not in the history, so nobody can roll back to it later.", .wait)
+            content.say("It is not in the history yet. The next recorded change adds it.", .wait)
         }
         let revisions = card.shown.map { node, entry -> [RecipeCell] in
             let version = VersionName(String(bytes: node.name))?.version

@@ -19,7 +19,7 @@ package enum ConfigTool: ToolCommand {
         for: ["watch": "exit after this many values", "history": "print at most this many (default: 100)"])
     static let history = OptionSpecification(
         "--history", value: "NUMBER",
-        for: ["set rollback": "keep this many old versions; every publisher should give the same number"])
+        for: ["set rollback": "keep a history of this many versions, including the new one"])
     static let output = OptionSpecification(
         "--output", value: "FILE", offers: .files,
         for: ["get watch": "atomically write the value to FILE instead of printing it"])
@@ -49,9 +49,9 @@ package enum ConfigTool: ToolCommand {
             """,
         details: """
             If values change faster than the watch action can print them, it skips some, but never the newest. The \
-            history and rollback actions need a history, which --history begins. The set action continues an \
-            existing history, but trims it only if --history is given. Before it writes, it warns about broken JSON \
-            and names the keys that it drops.
+            history and rollback actions need a history, which --history begins. Later writes continue it, with the \
+            last limit that was given. The set action warns about broken JSON, and names the keys that it drops or, \
+            with --merge, adds.
 
             COMMAND runs at startup and after each change, once the --output file has been written. Runs never \
             overlap, and each lasts until all its child processes except daemons have exited. COMMAND receives the \

@@ -4,7 +4,7 @@ import RecipeLayouts
 import Recipes
 
 /// Publishes the value of `config set` or `config rollback`.
-/// Like the console, it continues a history that the value already has.
+/// Like the console, it continues a history that the value already has; see ``ConfigurationHistory``.
 struct SettingWriter {
     typealias Value = SharedConfiguration<[UInt8]>
 
@@ -18,7 +18,7 @@ struct SettingWriter {
     func replace(with bytes: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
         let old = try await readIfAllowed()
         for warning in SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
-        return try await publish(bytes, over: old, expecting: expectation)
+        return try await write { try await $0.publish(bytes, expecting: expectation) }
     }
 
     /// Applies a merge patch to the stored value, and starts again if another client writes in between.
@@ -35,7 +35,7 @@ struct SettingWriter {
             let edit = try SettingEdit(merging: patch, into: old?.bytes ?? [], at: path)
             for warning in edit.warnings where said.insert(warning).inserted { warn(warning) }
             do {
-                return try await publish(edit.bytes, over: old, expecting: found)
+                return try await write { try await $0.publish(edit.bytes, expecting: found) }
             } catch let error as ZooKeeperError
                 where error.path == path && (old == nil ? [.nodeExists] : [.badVersion, .noNode]).contains(error.code)
             {
@@ -44,31 +44,26 @@ struct SettingWriter {
         }
     }
 
-    private func publish(
-        _ bytes: [UInt8], over old: NodeData?, expecting expectation: Value.Expectation
+    func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
+        try await write(isHistoryCertain: true) { try await $0.rollBack(to: version, expecting: expectation) }
+    }
+
+    private func write(
+        isHistoryCertain: Bool = false, _ publish: (Value) async throws -> ConfigurationRevision<[UInt8]>
     ) async throws -> ConfigurationRevision<[UInt8]> {
         do {
-            if let value = try await continuingHistory(of: old) {
-                return try await value.publish(bytes, expecting: expectation)
-            }
+            let limit = if let historyLimit { historyLimit } else { try await storedLimit(isHistoryCertain) }
+            if limit > 0 { return try await publish(Value(client, at: path, options: .init(historyLimit: limit))) }
         } catch let error as ZooKeeperError
-            where [.noAuth, .invalidACL, .badArguments, .quotaExceeded].contains(error.code)
+            where historyLimit == nil && [.noAuth, .invalidACL, .badArguments, .quotaExceeded].contains(error.code)
         {
-            guard historyLimit == nil else { throw error }
             // A write that is possible by itself must not fail because of a history that the user has not asked for.
+            let revision = try await publish(Value(client, at: path))
             warn("the new version cannot be added to the history: \(error)")
+            return revision
         }
-        return try await Value(client, at: path, options: .init(historyLimit: historyLimit ?? 0)).publish(
-            bytes, expecting: expectation)
+        return try await publish(Value(client, at: path))
     }
-
-    func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
-        let value = try await continuingHistory(of: readIfAllowed()) ?? Value(client, at: path, options: keeping)
-        return try await value.rollBack(to: version, expecting: expectation)
-    }
-
-    /// The publishers' limit is not stored in the tree. The next publisher trims the history to it.
-    private var keeping: ConfigurationOptions<[UInt8]> { .init(historyLimit: historyLimit ?? VersionName.historyLimit) }
 
     /// A client may be allowed to write a node that it may not read.
     private func readIfAllowed() async throws(ZooKeeperError) -> NodeData? {
@@ -79,33 +74,21 @@ struct SettingWriter {
         }
     }
 
-    private func continuingHistory(of old: NodeData?) async throws -> Value? {
-        guard let old, try await hasHistory(old) else { return nil }
-        return Value(client, at: path, options: keeping, acl: try await entryACL())
-    }
-
-    private func hasHistory(_ value: NodeData) async throws -> Bool {
-        guard value.stat.numChildren > 0 else { return false }
+    /// Returns the limit of the value's history, or 0 if it has none.
+    private func storedLimit(_ isHistoryCertain: Bool) async throws -> Int {
         let folder = ConfigurationChild.history.path(below: path)
-        guard try await client.exists(folder) != nil else { return false }
+        guard let data = try await client.dataIfPresent(at: folder)?.bytes else { return 0 }
+        if let limit = ConfigurationHistory.limit(in: data) { return limit }
+        if isHistoryCertain { return ConfigurationHistory.largestLimit }
         let history = try await client.children(of: folder)
-        guard let newest = history.names.max().flatMap({ VersionName($0) }) else { return false }
+        guard let newest = history.names.max().flatMap({ VersionName($0) }) else { return 0 }
         // The data only breaks a tie, and an entry may be closed to this client.
         let entry = try? await client.dataIfPresent(at: NodePath.text(of: newest.text, below: folder))
-        // The value is read again, so that a concurrent publication cannot make the history seem ahead of it.
-        let value = try await client.dataIfPresent(at: path) ?? value
+        // The value is read last, so that a concurrent publication cannot make the history seem ahead of it.
+        guard let value = try await readIfAllowed() else { return 0 }
         let holdsValue = !value.bytes.isEmpty && entry?.bytes == value.bytes
-        return newest.isNewest(ofHistory: history.stat, of: value.stat, holdsValue: holdsValue)
-    }
-
-    /// Returns the value's ACL, so that its copy in the history is no more widely readable. The servers hide password
-    /// hashes from a client that may not administer the node, and such entries are given to this client instead.
-    private func entryACL() async throws -> [ACL] {
-        let acl = try await client.acl(of: path).acl
-        let isPublic = acl.contains { $0.identity == .anyone && $0.permissions.contains(.read) }
-        return acl.compactMap { entry in
-            guard entry.identity.scheme == "digest", entry.identity.id.hasSuffix(":x") else { return entry }
-            return isPublic ? nil : ACL(entry.permissions, for: .creator)
-        }
+        let isHistory = ConfigurationHistory.isHistory(
+            history.stat, newest: newest, of: value.stat, holdsValue: holdsValue)
+        return isHistory ? ConfigurationHistory.largestLimit : 0
     }
 }

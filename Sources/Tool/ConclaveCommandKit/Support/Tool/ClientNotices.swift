@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// Tells the user about the events that no command reports itself: a repair of persistent nodes that the client could
 /// not finish, clients of a semaphore that disagree about its limit, a path that is running out of sequence numbers,
-/// and a session timeout that the user asked for and did not get.
+/// a version that a history leaves out, and a session timeout that the user asked for and did not get.
 struct ClientNotices: ClientInstruments {
     let console: Console
     /// Whether the command line names a session timeout.
@@ -19,7 +19,7 @@ struct ClientNotices: ClientInstruments {
             console.errorLine("\(Tool.name): failed in cleanup \(path): \(reason)")
         } else if event.recipe == "semaphore", event.kind == .failed {
             console.errorLine("\(Tool.name): semaphore \(path): \(reason)")
-        } else if event.kind == .runningOut {
+        } else if event.kind == .runningOut || event.recipe == "configuration" && event.kind == .failed {
             console.errorLine("\(Tool.name): warning: \(event)")
         }
     }

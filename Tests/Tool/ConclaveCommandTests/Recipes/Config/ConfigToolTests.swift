@@ -154,8 +154,35 @@ struct ConfigToolTests {
             #expect(await tool.run("config", "set", "/c", "{}", "--merge", "--expect", "2").status == 1)
             let result = await tool.run(
                 "config", "set", "/c", #"{"pool":{"a":null},"Pool":[]}"#, "--merge", "--expect", "3")
-            #expect(result.output == "version 4\n" && result.errors.contains(#"did you mean "pool"?"#))
+            #expect(result.output == "version 4\n" && result.errors.contains(#"adds "Pool";"#))
             #expect(await tool.run("config", "get", "/c").output == #"{"Pool":[],"pool":{"b":1.50,"c":1.50,"d":1.50}}"#)
+        }
+    }
+
+    @Test("`config set --merge` names every key that it adds, at any depth, and no other")
+    func addedKeys() throws {
+        let stored = Array(#"{"paymentsEnabled":true,"mode":{"on":{}}}"#.utf8)
+        let patch = Array(#"{"enablePayments":false,"mode":{"off":{}},"paymentsEnabled":false,"gone":null}"#.utf8)
+        let warnings = try SettingEdit(merging: patch, into: stored, at: "/c").warnings
+        #expect(warnings.count == 1 && warnings[0].contains(#"adds "enablePayments", "mode.off";"#))
+    }
+
+    @Test("`config set` keeps a history's stored limit, and records the value that it replaces")
+    func storedLimit() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            func values() async -> [Substring] {
+                await tool.run("config", "history", "/c").output.split(separator: "\n").map { $0.suffix(1) }
+            }
+            _ = await tool.run("config", "set", "/c", "a")
+            _ = await tool.run("config", "set", "/c", "b", "--history", "3")
+            #expect(await values() == ["b", "a"])
+            _ = await tool.run("shell", "set", "/c", "c")
+            for value in ["d", "e"] { _ = await tool.run("config", "set", "/c", value) }
+            #expect(await values() == ["e", "d", "c"])
+            _ = await tool.run("config", "set", "/c", "f", "--history", "2")
+            _ = await tool.run("config", "rollback", "/c", "4")
+            #expect(await values() == ["e", "f"])
         }
     }
 

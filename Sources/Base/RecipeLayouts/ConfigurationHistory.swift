@@ -1,0 +1,48 @@
+import ConclaveCore
+
+/// The rule by which the library, the tool and the console keep the history of a value.
+///
+/// A history belongs to its value. Its node `history` stores the limit, as in `limit=20`, and has an entry for each
+/// recorded version, which gets the value's ACL. A writer that records a change also records the value that it replaces.
+package enum ConfigurationHistory {
+    /// The most versions that a history keeps. It is also the limit of a history that stores none.
+    package static let largestLimit = 10_000
+    /// How many old entries one change deletes.
+    package static let deletionLimit = 100
+
+    private static let prefix = Array("limit=".utf8)
+
+    /// Returns the data of the node `history` that stores a limit.
+    package static func data(limit: Int) -> [UInt8] { limit == largestLimit ? [] : prefix + "\(limit)".utf8 }
+
+    /// Returns the limit in the data of the node `history`, or `nil` if it has none.
+    package static func limit(in data: [UInt8]) -> Int? {
+        let number = data.starts(with: prefix) ? Int(String(decoding: data[prefix.count...], as: UTF8.self)) : nil
+        return number.flatMap { (1...largestLimit).contains($0) ? $0 : nil }
+    }
+
+    /// Returns whether a value must be recorded before it is replaced. A node that was only created has no value.
+    package static func lacks(_ value: Stat, among entries: [VersionName], limit: Int) -> Bool {
+        limit > 1 && (value.version != 0 || value.dataLength > 0) && !entries.contains(VersionName(value.version))
+    }
+
+    /// Returns the entries to delete when `new` is added, oldest first.
+    package static func surplus(among entries: [VersionName], adding new: VersionName, limit: Int) -> [VersionName] {
+        let old = entries.filter { $0 != new }.sorted {
+            UInt32(bitPattern: $0.version) < UInt32(bitPattern: $1.version)
+        }
+        return Array(old.dropLast(limit - 1).prefix(deletionLimit))
+    }
+
+    /// Returns whether a node `history` that stores no limit is a history, so that the tool and the console continue it.
+    ///
+    /// Its children could also be an application's sequential nodes. A revision could then take the next sequence
+    /// number and block all further sequential creates. A real history is numbered like sequential nodes only if it was
+    /// created together with its value, or is a copy of such a history.
+    ///
+    /// - Parameter holdsValue: whether the newest child has the same data as the value, and that data is not empty.
+    package static func isHistory(_ history: Stat, newest: VersionName, of value: Stat, holdsValue: Bool) -> Bool {
+        guard newest.version <= value.version else { return false }
+        return newest.version >= SequentialName.nextNumber(below: history) || history.czxid == value.czxid || holdsValue
+    }
+}

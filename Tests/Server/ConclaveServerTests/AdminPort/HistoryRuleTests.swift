@@ -1,0 +1,78 @@
+import ConclaveClient
+import ConclaveCore
+import ConclaveServer
+import RecipeLayouts
+import Recipes
+import TestFixtures
+import TestLanes
+import Testing
+
+/// The interop check `earlier-histories` mixes the tools of real releases in the same way.
+@Suite("The history of a value under mixed writers", .live)
+struct HistoryRuleTests {
+    private static let users = ["operator", "service", "reader", "anna"]
+
+    @Test(
+        "Each recorded change can be undone, keeps the limit, and shows its entries to no further client",
+        arguments: UInt64(1)...effort(3, full: 30))
+    func mixedWriters(seed: UInt64) async throws {
+        try await WatchedServer.run { admin in
+            var random = SeededRandom(seed: seed)
+            var clients: [ZooKeeperClient] = []
+            for logins in Self.users.map({ [Credential.digest(user: $0, password: "secret")] }) + [[]] {
+                let options = ZooKeeperClient.Options(sessionTimeout: .seconds(30), credentials: logins)
+                clients.append(try await ZooKeeperClient.connect(to: admin.server.connectString, options: options))
+            }
+            var identities: [Identity] = []
+            for client in clients.prefix(Self.users.count) {
+                let node = try await client.create("/who-", [], mode: .persistentSequential, acl: .creatorOnly)
+                identities.append(try await client.acl(of: node.path).acl[0].identity)
+            }
+            // The service may not administer the value, so the servers hide the others' password hashes from it.
+            let writers = [
+                ACL(.all, for: identities[0]), ACL([.read, .write], for: identities[1]), ACL(.all, for: identities[3]),
+            ]
+            let lists = [writers, writers + [ACL(.read, for: identities[2])], writers + [ACL(.read, for: .anyone)]]
+            func readers(of path: String) async -> Set<Int> {
+                var readers: Set<Int> = []
+                for (index, client) in clients.enumerated() where (try? await client.data(at: path)) != nil {
+                    readers.insert(index)
+                }
+                return readers
+            }
+            func entry(_ version: Int32) -> String { "/c/history/" + VersionName(version).text }
+
+            let owner = clients[0]
+            try await owner.create("/c", [0], acl: lists[0])
+            var limit = 0
+            for step in UInt8(1)...40 {
+                if Int.random(in: 0..<4, using: &random) == 0 {
+                    try await owner.setACL(of: "/c", to: lists[Int.random(in: lists.indices, using: &random)])
+                }
+                let (old, writer) = (try await owner.data(at: "/c"), limit == 0 ? 0 : Int(random.next() % 2))
+                var client = clients[writer]
+                switch random.next() % 4 {
+                case 0:
+                    try await SharedConfiguration<[UInt8]>(client, at: "/c").publish([step])
+                    continue
+                case 1 where limit > 0:
+                    let target = "/console/set?path=/c&version=\(old.stat.version)"
+                    #expect(try admin.ask(target, as: WatchedServer.anna, body: [step]).status == 200)
+                    client = owner
+                default:
+                    limit = Int.random(in: 2...6, using: &random)
+                    try await SharedConfiguration<[UInt8]>(client, at: "/c", options: .init(historyLimit: limit))
+                        .publish([step])
+                }
+                #expect(try await client.data(at: entry(old.stat.version)).bytes == old.bytes, "step \(step)")
+                #expect(try await owner.children(of: "/c/history").names.count <= limit, "step \(step)")
+                let allowed = await readers(of: "/c")
+                #expect(await readers(of: entry(old.stat.version + 1)).isSubset(of: allowed), "step \(step)")
+                if try await client.exists(entry(old.stat.version))?.czxid ?? .zero > old.stat.mzxid {
+                    #expect(await readers(of: entry(old.stat.version)).isSubset(of: allowed), "step \(step)")
+                }
+            }
+            for client in clients { await client.close() }
+        }
+    }
+}

@@ -323,7 +323,6 @@ struct Member: Sendable {
         }
         return RecoveryAdvice(
             own: .init(server: options.myID, summary: summary), isWhole: soundness == .whole, peers: peers,
-            stored: history.stored,
             successor: history.successor, undescribed: membership.otherVoters.first(where: elector.hasUndescribedData),
             undescribedHaveQuorum: elector.machine.othersFormQuorum(where: elector.hasUndescribedData),
             older: membership.otherVoters.first(where: elector.hasOlderData))
@@ -334,10 +333,11 @@ struct Member: Sendable {
     mutating func advise(about older: ServerID? = nil) {
         var advice = advice
         advice.older = older ?? advice.older
-        guard let text = advice.text else { return }
+        guard let (finding, remedy) = advice.verdict else { return }
         let heading = older == nil ? "this server has no leader" : "cluster id mismatch"
         let kind: ServerEvent.Kind = older.map(isHindered) == false ? .other : .cannotHeal
-        actions.log(.error, "\(heading) (docs/operations/Recovery.md): \(text)", kind)
+        let text = "\(heading) (docs/operations/Recovery.md): \(finding)\(remedy.text(for: history.stored))"
+        actions.append(.advise(remedy, ServerEvent(.error, text, kind)))
     }
 
     /// Whether this server has no transaction, and is not known to have lost any in the history whose id it has.

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStorage
 
 /// The actions that ``ReplicaMachine`` asks its driver to perform, in the order of these properties. A driver reuses
 /// one value to avoid allocations.
@@ -49,6 +50,8 @@ package enum ReplicaAction: Sendable {
     /// Notify listeners that the server's role has changed.
     case roleChanged(ServingRole)
     case log(ServerEvent)
+    /// Log an event that asks the operator for this remedy.
+    case advise(Remedy, ServerEvent)
 }
 
 extension [ReplicaAction] {

@@ -47,17 +47,14 @@ package struct DataOpener<D: Disk> {
         if decisions.keys.contains(.continueAlone), plan.hasOtherVoters {
             // The other members would stop serving when they learn that a new history has replaced theirs.
             throw try refusal(
-                "this server is to continue alone, but its configuration lists other voters",
-                advice: "Remove their server.N lines, or stay a member")
+                "this server is to continue alone, but its configuration lists other voters", .otherVoters)
         }
         if !plan.hasOtherVoters, !decisions.keys.contains(.continueAlone) {
             try refuseFormerMember(Set(decisions.keys))
         }
         if case let terms?? = decisions[.recover] {
             if !terms.lacksLogs, decisions[.acceptLoss] == nil, let error = try files.missingLogs() {
-                throw try refusal(
-                    error.description,
-                    advice: "If the logs are lost, compare the servers again, and withdraw this recovery")
+                throw try refusal(error.description, .lostLogs)
             }
             try recover(terms)
         } else if decisions.keys.contains(.giveUp) {
@@ -102,8 +99,8 @@ package struct DataOpener<D: Disk> {
     }
 
     /// The error for a decision that does not fit the files or the configuration.
-    private mutating func refusal(_ finding: String, advice: String) throws(StorageError) -> StorageError {
-        StorageError(.layout, finding, advice: "\(advice) with this command: \(try files.history().cancelCommand)")
+    private mutating func refusal(_ finding: String, _ obstacle: Remedy.Obstacle) throws(StorageError) -> StorageError {
+        StorageError(.layout, finding).advising(.cancel(obstacle), for: try files.history())
     }
 
     /// Throws if a server that lists no other voter has been a member of an ensemble, beside which it would lead.
@@ -119,12 +116,8 @@ package struct DataOpener<D: Disk> {
         let hasData = isMember ? !intact.isBlank : intact.lastZxid > .zero
         if hasData ? !isMember || plan.wasAgreedOn(in: loader.tree) : decisions.contains(.acceptLoss) { return }
         throw StorageError(
-            .layout, "this server has been a member of an ensemble, and its configuration lists no other voter",
-            advice: "Put the server.N lines back; or, to "
-                + (hasData
-                    ? "leave for good and lose the writes that only the others have, stop them and run: "
-                    : "begin alone with an empty tree, run: ") + history.command(hasData ? .continueAlone : .acceptLoss)
-        )
+            .layout, "this server has been a member of an ensemble, and its configuration lists no other voter"
+        ).advising(.listVoters(orElse: hasData ? .continueAlone : .acceptLoss), for: history)
     }
 
     private mutating func giveUp() throws(StorageError) {
@@ -141,8 +134,7 @@ package struct DataOpener<D: Disk> {
     private mutating func recover(_ terms: DecisionTerms) throws(StorageError) {
         if let member = plan.member, !member.configuration.isVoter(member.id) {
             throw try refusal(
-                "this server is to be recovered, but it is no voter, so the others could not elect it",
-                advice: "List it as a participant in the configuration of every server, or withdraw the recovery")
+                "this server is to be recovered, but it is no voter, so the others could not elect it", .noVoter)
         }
         let copy = try SurvivingCopy(&files, loader: emptyLoader)
         let (snapshot, report) = try copy.rewrite(terms, at: plan.time)
@@ -201,8 +193,8 @@ package struct DataOpener<D: Disk> {
     /// Adds the advice for damage that no other server can repair.
     private mutating func withAdvice(_ error: StorageError) throws(StorageError) -> StorageError {
         let copy = try SurvivingCopy(&files, loader: emptyLoader)
-        let advice = RecoveryAdvice.withoutPeers(intactThrough: copy.end, copy.found.history)
-        return StorageError(error.code, file: error.file, offset: error.offset, error.message, advice: advice)
+        let intact = copy.end.zxid > .zero ? copy.end.description : nil
+        return error.advising(.restoreOrRecoverAlone(keeping: intact), for: copy.found.history)
     }
 
     /// Refuses data that the server cannot start with, and then carries out the decisions that needed the open store.

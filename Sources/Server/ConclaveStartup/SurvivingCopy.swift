@@ -47,11 +47,8 @@ package struct SurvivingCopy {
     /// - Throws: `.missing` if the directory has no data.
     func rewrite(_ terms: DecisionTerms, at time: WallTime) throws(StorageError) -> (TreeSnapshot, RestoreReport) {
         guard end.zxid > .zero else {
-            throw StorageError(
-                .missing, "this server has no intact data from which the ensemble could recover",
-                advice:
-                    "Choose the server for which 'conclave data show' prints the highest zxid, or restore a backup. "
-                    + "To withdraw a decision here, run: " + found.history.cancelCommand)
+            throw StorageError(.missing, "this server has no intact data from which the ensemble could recover")
+                .advising(.cancel(.noData), for: found.history)
         }
         try StartPlan.refuse(problems)
         let epoch = FirstEpoch.choose(above: max(highestEpoch, Int64(max(terms.above, .zero).epoch)), at: time)

@@ -39,6 +39,8 @@ package struct StorageError: Error, Equatable, Sendable {
     package let finding: String
     /// How the operator can recover if no other server can restore the data.
     private let advice: String?
+    /// The step that the advice names, if it concerns the operator's decisions or the place of the logs.
+    package private(set) var remedy: Remedy?
 
     package var message: String { finding + (advice.map { ". " + $0 } ?? "") }
     package var withoutAdvice: StorageError { StorageError(code, file: file, offset: offset, finding) }
@@ -49,6 +51,13 @@ package struct StorageError: Error, Equatable, Sendable {
         self.offset = offset
         self.finding = finding
         self.advice = advice
+    }
+
+    /// Returns the same finding with a remedy for the server that has this history.
+    package func advising(_ remedy: Remedy, for history: StoredHistory = StoredHistory()) -> StorageError {
+        var error = StorageError(code, file: file, offset: offset, message, advice: remedy.text(for: history))
+        error.remedy = remedy
+        return error
     }
 
     init(_ error: DiskError) {

@@ -24,6 +24,7 @@ struct ReplicaRing {
     private(set) var roles: [[ServingRole]]
     /// What each server has told its operator.
     private(set) var notes: [ServerID: [String]] = [:]
+    private(set) var remedies: [ServerID: [Remedy]] = [:]
     private(set) var closed: [ConnectionID: DropReason] = [:]
     private var links: [LinkID: Link] = [:]
     private var serial: UInt64 = 0
@@ -297,6 +298,9 @@ struct ReplicaRing {
         case .restart: preconditionFailure("server \(id) is not embedded, and has asked for a restart")
         case .roleChanged(let role): if roles[Self.index(id)].last != role { roles[Self.index(id)].append(role) }
         case .log(let event): notes[id, default: []].append(event.message)
+        case .advise(let remedy, let event):
+            notes[id, default: []].append(event.message)
+            remedies[id, default: []].append(remedy)
         case .adopt, .announced: break
         }
     }

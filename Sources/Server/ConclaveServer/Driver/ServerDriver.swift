@@ -300,7 +300,7 @@ final class ServerDriver {
         case .roleChanged(let role):
             note(.debug, "role: \(role)", role.hasQuorum ? .serving : .other)
             onRole?(role)
-        case .log(let event):
+        case .log(let event), .advise(_, let event):
             monitor.heard(event)
             log.record(event)
         }

@@ -31,11 +31,6 @@ package struct StoredHistory: Sendable {
     /// The folders that preserve data replaced by a leader, as text for messages.
     package var keptIn: String { directory.folders.map(DataDirectory.replaced).joined(separator: " and ") }
 
-    /// The shell command with which the operator makes a decision about this data directory.
-    package func command(_ decision: Decision) -> String {
-        "conclave data \(decision.rawValue) \(PathText.quoted(directory.root))"
-    }
-
-    /// The shell command with which the operator withdraws the decisions about this data directory.
-    package var cancelCommand: String { "conclave data cancel " + PathText.quoted(directory.root) }
+    /// The data directory, which the operator's commands name.
+    var root: String { directory.root }
 }

@@ -127,8 +127,8 @@ package struct StoppedDirectory<D: Disk> {
             try !pairing.isCurrent(in: directory, &volume), try directory.logFiles(&volume).isEmpty
         else { return }
         throw StorageError(
-            .layout, file: directory.logs, "no log is here; the logs of \(directory.root) are in \(pairing.path)",
-            advice: "Set dataLogDir to that directory, or move the logs here")
+            .layout, file: directory.logs, "no log is here; the logs of \(directory.root) are in \(pairing.path)"
+        ).advising(.nameLogDirectory)
     }
 
     /// Whether the file `initialize` allows the server to begin with an empty tree.

@@ -105,54 +105,54 @@ struct AdviceFollower {
     }
 
     private func answer(_ refusal: (member: Int, error: StorageError)) -> [OperatorStep] {
-        let (index, text) = (refusal.member, refusal.error.description)
-        if text.contains("conclave data cancel") { return [OperatorStep(.cancel, index)] }
-        let isAboutLogs = text.contains("Set dataLogDir to that") || text.contains("move it, or set dataLogDir")
-        return isAboutLogs ? [OperatorStep(.moveLogs, index)] : []
+        switch refusal.error.remedy {
+        case .cancel: return [OperatorStep(.cancel, refusal.member)]
+        case .nameLogDirectory: return [OperatorStep(.moveLogs, refusal.member)]
+        default:
+            let isAboutLogs = refusal.error.description.contains("move it, or set dataLogDir")
+            return isAboutLogs ? [OperatorStep(.moveLogs, refusal.member)] : []
+        }
     }
 
     /// The steps that each member's latest call for the operator asks for.
     private func advice() -> [(member: Int, steps: [OperatorStep])] {
         let calls = running.servers.enumerated().compactMap { index, server in
+            // A server that serves calls only on behalf of an Apache member that it keeps out.
             let call = server.said.last {
-                // A server that serves calls only on behalf of an Apache member that it keeps out.
-                server.isServing
-                    ? $0.level == .error && $0.message.hasPrefix("cluster id mismatch") : $0.kind == .cannotHeal
+                server.isServing ? server.remedies[$0]?.olderServer != nil : $0.kind == .cannotHeal
             }
-            return call.map { (index, $0.message) }
+            return call.flatMap { server.remedies[$0] }.map { (index, $0) }
         }
         guard !calls.isEmpty else { return [] }
         running.refresh()
         return calls.map { ($0, answer($0, $1)) }.filter { !$0.1.isEmpty }
     }
 
-    private func answer(_ index: Int, _ text: String) -> [OperatorStep] {
+    private func answer(_ index: Int, _ remedy: Remedy) -> [OperatorStep] {
         let holders = members.indices.filter { members[$0].survivingWrites.newest == newestWrite }
         let keeper =
             holders.first { running.servers[$0].isServing } ?? holders.first { members[$0].files.id != nil }
             ?? holders[0]
         let keepsOwn = members[index].files.id == members[keeper].files.id
         let rivals = members.indices.filter { ![nil, members[keeper].files.id].contains(members[$0].files.id) }
-        let choice = "To go on with the data of server "
-        if let older = members.indices.first(where: { text.contains("\(choice)\($0 + 1)") }) {
-            let hasNewest = holders.contains(index)
-            let callers = members.indices.filter { running.servers[$0].said.contains { $0.message.contains(choice) } }
-            return hasNewest ? [OperatorStep(.wipeVersion2, older)] : callers.map { OperatorStep(.giveUp, $0) }
+        switch remedy {
+        case .yield(let older, _):
+            guard !holders.contains(index) else { return [OperatorStep(.wipeVersion2, older.index)] }
+            let callers = running.servers.filter { server in
+                server.said.contains { server.remedies[$0]?.olderServer != nil }
+            }
+            return callers.map { OperatorStep(.giveUp, $0.id.index) }
+        case .recover(let server, _): return [OperatorStep(.recover, server?.index ?? index)]
+        case .giveUp(let server): return [OperatorStep(.giveUp, server.index)]
+        case .rejoin: return [OperatorStep(.giveUp, index)]
+        case .compareCopies: return [OperatorStep(.recover, keeper)]
+        case .join, .keep: return (keepsOwn ? rivals : [index]).map { OperatorStep(.giveUp, $0) }
+        case .restoreOrBeginEmpty:
+            return members.indices.map { OperatorStep(.cancel, $0) } + [OperatorStep(.restoreAll)]
+        case .checkNetwork, .awaitQuorum, .readOtherLogs: return []
+        case .restoreOrRecoverAlone, .listVoters, .cancel, .nameLogDirectory:
+            preconditionFailure("a running member has advised \(remedy), which belongs to a refused start")
         }
-        if let named = members.indices.first(where: { text.contains("'conclave data recover' on server \($0 + 1)") }) {
-            return [OperatorStep(.recover, named)]
-        }
-        if let named = members.indices.first(where: { text.contains("'conclave data give-up' on server \($0 + 1)") }) {
-            return [OperatorStep(.giveUp, named)]
-        }
-        if text.contains("To rejoin them") { return [OperatorStep(.giveUp, index)] }
-        if text.contains("Stop the one with the highest zxid") { return [OperatorStep(.recover, keeper)] }
-        if text.contains("conclave data recover ") { return [OperatorStep(.recover, index)] }
-        if text.contains("conclave data give-up") {
-            return (keepsOwn ? rivals : [index]).map { OperatorStep(.giveUp, $0) }
-        }
-        guard text.contains("restore a backup") else { return [] }
-        return members.indices.map { OperatorStep(.cancel, $0) } + [OperatorStep(.restoreAll)]
     }
 
     private func lastWords(_ refusals: [(member: Int, error: StorageError)]) -> String {
@@ -161,4 +161,12 @@ struct AdviceFollower {
         }
         return (refusals.map { "S\($0.member + 1) refuses: \($0.error)" } + waiting).joined(separator: " | ")
     }
+}
+
+extension ServerID {
+    fileprivate var index: Int { Int(rawValue) - 1 }
+}
+
+extension Remedy {
+    fileprivate var olderServer: ServerID? { if case .yield(let server, _) = self { server } else { nil } }
 }

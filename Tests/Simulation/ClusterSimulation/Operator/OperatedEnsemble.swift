@@ -157,6 +157,9 @@ final class OperatedEnsemble {
     private func perform(_ action: ReplicaAction, of server: OperatedServer) {
         switch action {
         case .link(let action): perform(action, of: server)
+        case .advise(let remedy, let event):
+            server.remedies[event] = remedy
+            perform(.log(event), of: server)
         case .log(let event):
             server.said.append(event)
             note("S\(server.id) \(event.level): \(event.message)")

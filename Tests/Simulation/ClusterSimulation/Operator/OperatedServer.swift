@@ -39,6 +39,8 @@ final class OperatedServer {
     var diskBusyUntil: Int64 = 0
     /// The events that the server has logged.
     var said: [ServerEvent] = []
+    /// The remedy that each call for the operator has asked for.
+    var remedies: [ServerEvent: Remedy] = [:]
     private var restingDisk = SimulatedDisk()
 
     init(_ number: Int) { id = ServerID(rawValue: Int64(number)) }

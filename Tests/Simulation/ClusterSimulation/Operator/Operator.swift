@@ -254,10 +254,13 @@ struct Operator {
     private mutating func answer() {
         let calls = members.filter { !$0.isServing }.compactMap { server in
             let call = server.said.last { [.cannotHeal, .following, .leading].contains($0.kind) }
-            return call?.kind == .cannotHeal ? call.map { (server: server, text: $0.message) } : nil
+            return call?.kind == .cannotHeal
+                ? call.flatMap { server.remedies[$0] }.map { (server: server, remedy: $0) } : nil
         }
-        if let server = calls.first(where: {
-            $0.text.contains("a history without any transaction") && $0.text.contains("conclave data recover '")
+        // The operator recovers only a whole copy, beside which the others have begun a history without transactions.
+        if let server = calls.first(where: { call in
+            guard case .recover(nil, _) = call.remedy else { return false }
+            return call.server.replica?.isHealing == false
         })?.server {
             ensemble.note("OPERATOR: recovers server \(server.id)")
             mayLose = true
@@ -268,7 +271,7 @@ struct Operator {
         let named = members.filter { $0.replica?.clusterID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
         let others = calls.filter {
-            $0.text.contains("conclave data give-up '") && $0.server.replica?.clusterID != chosen?.replica?.clusterID
+            [.join, .rejoin].contains($0.remedy) && $0.server.replica?.clusterID != chosen?.replica?.clusterID
         }
         .compactMap { call in call.server.replica?.clusterID.map { (server: call.server, id: $0) } }
         let hasLeader = chosen?.isServing == true

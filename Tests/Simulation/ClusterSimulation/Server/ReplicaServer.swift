@@ -302,7 +302,7 @@ package struct ReplicaServer: SimulatedServer {
         case .adopt(let configuration): adopt(configuration, &world)
         case .announced(let configuration): announce(configuration)
         case .roleChanged(let role): changed(role, &world)
-        case .log(let event):
+        case .log(let event), .advise(_, let event):
             world.note("\(event.level): \(event.message)")
             if triesLimits, event.message.contains(LearnerMachine.malformedPacketReason) {
                 world.fail(Self.fits, event.message)

@@ -28,7 +28,10 @@ package final class FallbackResolver: Sendable {
     package init(lookup: @escaping Lookup) { self.lookup = lookup }
 
     /// Creates a resolver that uses the system's name service, and knows no addresses yet.
-    package convenience init() { self.init { Resolver.resolveInBackground(host: $0, port: $1, completion: $2) } }
+    package convenience init() {
+        let names = Resolver.CanonicalNames()
+        self.init { Resolver.resolveInBackground(host: $0, port: $1, names: names, completion: $2) }
+    }
 
     /// Resolves a name. It must be called on `loop`, where it calls `completion` once, after it has returned.
     package func resolve(host: String, port: UInt16, on loop: EventLoop, completion: @escaping (Answer) -> Void) {

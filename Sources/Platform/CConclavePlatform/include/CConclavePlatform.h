@@ -113,9 +113,10 @@ static inline void conclave_keep_freed_memory(int bytes, int largest) {
 
 #endif
 
-/// Whether DNS confirms that a name which getaddrinfo(3) has called unknown has no address. glibc reports only the
-/// verdict of the last source in nsswitch.conf, so with `hosts: files dns myhostname` an outage looks the same. Blocks.
-int conclave_dns_denies_name(const char *name);
+/// Whether DNS denies the complete name to which `name` last resolved, as `canonical`, now that getaddrinfo(3) has failed
+/// with `error`. That error alone proves nothing, because glibc reports only the verdict of the last domain in the search
+/// list and of the last source in nsswitch.conf. The result is 0 where the system cannot tell. Blocks.
+int conclave_dns_denies_name(const char *name, const char *canonical, int error);
 
 /// The path by which this program was started, as realpath(3) resolves it now; null if that fails. The caller frees it.
 char *conclave_copy_executable_path(void);

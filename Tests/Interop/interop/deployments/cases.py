@@ -8,7 +8,7 @@ from embedded_cases.service import Service
 from embedded_cases.verdict import Missed
 
 from .members import kill_at_steps, rename, replace_dead, resize, roll_back, upgrade
-from .outages import dedicated_names, embedded_names
+from .outages import dedicated_names, embedded_names, searched_names
 from .pods import stateful_set
 from .restarts import directory, full_disk, overlap, slow_start
 from .restores import lost_volume, old_copy, restore
@@ -16,7 +16,7 @@ from .restores import lost_volume, old_copy, restore
 CASES: dict[str, Callable[..., None]] = {
     case.__name__: case for case in (overlap, full_disk, slow_start, directory, embedded_names, dedicated_names,
                                      resize, rename, replace_dead, roll_back, kill_at_steps, upgrade, stateful_set,
-                                     restore, old_copy, lost_volume)}
+                                     restore, old_copy, lost_volume, searched_names)}
 
 
 def main(name: str, programs: str, folder: str, *counts: str) -> int:

@@ -42,6 +42,7 @@ CHECKS = [
      isolated("slow_start")),
     ("deploy-directory", "a relative data directory survives a change of the working directory", isolated("directory")),
     ("deploy-names", "embedded members elect a new leader while names fail or hang", isolated("embedded_names")),
+    ("deploy-names-searched", "short names outlast a silent zone, and a denied name is forgotten", isolated("searched_names")),
     ("deploy-names-dedicated", "dedicated servers and their clients fail over while names fail or hang",
      isolated("dedicated_names")),
     ("members-resize", "rolling deploys take an embedded ensemble from three members to five and back",

@@ -1,6 +1,10 @@
 """Cases in which the leading server stops while no host name can be resolved."""
 
 import socket
+import struct
+import subprocess
+import sys
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -101,3 +105,67 @@ def dedicated_names(service: Service) -> None:
     expect(any("last known address" in service.volume(host).with_suffix(".log").read_text() for host in SERVERS),
            "a server warns of the failed lookup")
     service.check_history()
+
+
+class ClusterDNS:
+    """A name server that completes the hosts' short names in one zone, and denies all other names."""
+
+    ZONE = "default.svc.cluster.local"
+
+    def __init__(self, service: Service) -> None:
+        self.addresses = {f"{domain_name(host)}.{self.ZONE}": address for host, address in service.network.addresses.items()}
+        #: While the zone is silent, this lists the names that got no answer.
+        self.unanswered: list[str] | None = None
+        self.socket = socket.socket(type=socket.SOCK_DGRAM)
+        self.socket.bind((BRIDGE, 53))
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self) -> None:
+        while True:
+            query, sender = self.socket.recvfrom(512)
+            labels, end = [], 12
+            while query[end]:
+                labels.append(query[end + 1:end + 1 + query[end]].decode())
+                end += 1 + query[end]
+            name = ".".join(labels)
+            if self.unanswered is not None and name.endswith(self.ZONE):
+                self.unanswered.append(name)
+                continue
+            address, record = self.addresses.get(name), b""
+            if address and query[end + 1:end + 3] == b"\0\1":
+                record = struct.pack(">HHHIH", 0xC00C, 1, 1, 0, 4) + socket.inet_aton(address)
+            header = struct.pack(">5H", 0x8180 if address else 0x8183, 1, bool(record), 0, 0)
+            self.socket.sendto(query[:2] + header + query[12:end + 5] + record, sender)
+
+
+def searched_names(service: Service) -> None:
+    """Short names survive a silent zone, although the bare name is denied. A name that the zone denies is forgotten."""
+    use_name_server(service)
+    with (service.network.folder / "resolv.conf").open("a") as settings:
+        settings.write(f"search {ClusterDNS.ZONE}\noptions ndots:5 timeout:1 attempts:1\n")
+    (service.network.folder / "hosts").write_text("127.0.0.1 localhost\n")
+    names = ClusterDNS(service)
+    service.start(*HOSTS)
+    service.leader()
+    names.unanswered = unanswered = []
+    # The members look each other up every 30 s. Each lookup asks the zone for two kinds of address, and then once more.
+    wait(lambda: all(unanswered.count(name) >= 3 for name in names.addresses if name.split(".")[0] in HOSTS),
+         "each name is looked up in vain", 90)
+    gone, start = service.server_leader(), time.monotonic()
+    service.stop(gone)
+    for replica in service.running.values():
+        replica.next("serving", start)
+    service.leader()
+    expect(is_dialled(service, gone), "a member dials the last known address")
+
+    del names.addresses[f"{domain_name(gone)}.{ClusterDNS.ZONE}"]
+    names.unanswered = None
+    wait(lambda: not is_dialled(service, gone), "no member dials the address of a name that is denied", 120)
+    service.check_history()
+
+
+def is_dialled(service: Service, host: str) -> bool:
+    """Whether anybody connects to a stopped host's election port within 35 s."""
+    script = "import socket; s = socket.create_server(('', 2183)); s.settimeout(35); s.accept()"
+    return subprocess.run([*service.network.enter(host), sys.executable, "-c", script], capture_output=True,
+                          check=False).returncode == 0

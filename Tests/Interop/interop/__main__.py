@@ -23,6 +23,7 @@ MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "pe
            "deployments.checks",
            "metric_causes", "alerts", "recipe_views", "databases", "engines",
            "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "recovery.apache_data",
+           "recovery.full_leader",
            "production.page")
 
 #: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.

@@ -11,6 +11,27 @@ import Testing
 /// The transport between servers, without the consensus protocol on top of it.
 @Suite("Connections between servers", .live)
 struct PeerNetworkTests {
+    @Test("Each part of a snapshot is reported as drained, however small it is")
+    func smallParts() async throws {
+        let port = try UnsharedPort.take { try ReservedPort($0) }
+        let (loop, heard) = (try EventLoop(name: "peers"), LinkEvents())
+        let network = try await loop.perform { () throws(SystemError) in
+            let network = PeerNetwork(loop: loop, connectTimeoutMilliseconds: 1_000, delegate: heard)
+            try network.listen(try port.listen(), for: .quorum)
+            return LoopConfined(network, on: loop)
+        }
+        let learner = try PeerSocket(port: port.number)
+        let link = try await heard.accepted.next()
+        for part in [[1], [], [2, 3]] as [[UInt8]] {
+            await loop.perform { network.withValue { $0.perform(.stream(link, part)) } }
+            #expect(try await heard.drained.next() == link)
+        }
+        #expect(try learner.bytes(3) == [1, 2, 3])
+        await loop.perform { network.withValue { $0.close() } }
+        learner.close()
+        loop.shutdown()
+    }
+
     @Test("A peer that does not read is disconnected once more than 64 MiB wait for it, and other peers are not")
     func outputLimit() async throws {
         let limit = 64 << 20
@@ -65,6 +86,7 @@ struct PeerNetworkTests {
 /// Records which connections came and went.
 private final class LinkEvents: PeerNetworkDelegate, Sendable {
     let accepted = Mailbox<LinkID>()
+    let drained = Mailbox<LinkID>()
     let closed = Heard<LinkID>()
 
     func peerRefused(_ refusal: AccessRefusal) {}
@@ -72,6 +94,7 @@ private final class LinkEvents: PeerNetworkDelegate, Sendable {
     func peerEvent(_ event: ReplicaEvent) {
         switch event {
         case .accepted(let link, _): accepted.put(link)
+        case .drained(let link, _): drained.put(link)
         case .closed(let link, _): closed.put(link)
         default: break
         }

@@ -136,7 +136,11 @@ final class PeerNetwork {
     func perform(_ action: LinkAction) {
         switch action {
         case .dial(let port, let server, let addresses): dial(port, server, addresses)
-        case .send(let id, let bytes), .stream(let id, let bytes): links[id].map { send(bytes, on: $0) }
+        case .send(let id, let bytes): links[id].map { send(bytes, on: $0) }
+        case .stream(let id, let bytes):
+            guard let link = links[id] else { return }
+            send(bytes, on: link)
+            scheduleDrainCheck(link)
         case .sendLater(let id, let bytes):
             guard let link = links[id] else { return }
             guard case .open = link.stage else { return send(bytes, on: link) }
@@ -172,7 +176,7 @@ final class PeerNetwork {
         if link.bytesSinceDrainCheck >= Self.drainCheckBytes { scheduleDrainCheck(link) }
     }
 
-    /// Draining is checked only after this many bytes, because flow control never waits for less.
+    /// Outside of a snapshot, draining is checked only after this many bytes, because a burst is never smaller.
     private static let drainCheckBytes = 16 << 10
 
     /// Arranges a `drained` event for the link. The connection itself reports draining only after a write has blocked.

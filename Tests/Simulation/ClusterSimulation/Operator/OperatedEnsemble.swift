@@ -183,7 +183,7 @@ final class OperatedEnsemble {
             plan(for: other.server, life: other.life, in: delay(server, other.server)) { [unowned self] in
                 $0.replica?.received(bytes.span, on: id, link.port, at: moment)
             }
-            guard link.port != .election else { return }
+            guard case .stream = action else { return }
             plan(for: server, life: server.life, in: 0) { [unowned self] in
                 $0.replica?.handle(.drained(id, link.port), at: moment)
             }

@@ -124,8 +124,10 @@ extension ReplicaServer {
     ) {
         tap(sent: bytes, to: peer, isSnapshot: isSnapshot, &world)
         world.send(bytes, on: peer.link)
-        // Tell the machine at once if the link has room. Otherwise `drained(_:world:)` tells it later.
-        if world.hasRoom(peer.link) { replica?.handle(.drained(id, peer.port), at: Self.moment(world, planted)) }
+        // A link without room reports in `drained(_:world:)`. Any other reports only what a driver must report.
+        if world.hasRoom(peer.link), isSnapshot || bytes.count >= cluster.burstBytes {
+            replica?.handle(.drained(id, peer.port), at: Self.moment(world, planted))
+        }
     }
 
     // MARK: Clients

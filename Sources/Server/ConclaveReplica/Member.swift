@@ -296,7 +296,7 @@ struct Member: Sendable {
             // Apache's server does not notice the mismatch, so this server gives the advice even while it serves.
             if history.alarm.takeError(now: now) { advise(about: other) }
         } else if history.alarm.takeWarning(now: now) {
-            let sides = "server \(other) has \((greeting ?? .init(id: id)).label), and this server has \(summary.label)"
+            let sides = "server \(other) has \((greeting ?? .init(id: id)).label), and this server has \(holding)"
             actions.log(.warning, "cluster id mismatch: \(sides): they do not vote together, and both keep their files")
         }
         guard history.isSuperseded, !wasSuperseded else { return false }
@@ -315,6 +315,12 @@ struct Member: Sendable {
         return summary
     }
 
+    private var holding: String {
+        summary.label
+            + (soundness.isDamaged
+                ? "" : server.tree.isUnused ? " without nodes" : " with \(server.tree.nodeCount) nodes")
+    }
+
     private var advice: RecoveryAdvice {
         let peers = membership.otherVoters.compactMap { server in
             elector.connectedGreeting(of: server).map {
@@ -322,7 +328,8 @@ struct Member: Sendable {
             }
         }
         return RecoveryAdvice(
-            own: .init(server: options.myID, summary: summary), isWhole: soundness == .whole, peers: peers,
+            own: .init(server: options.myID, summary: summary), isWhole: soundness == .whole, holding: holding,
+            peers: peers,
             successor: history.successor, undescribed: membership.otherVoters.first(where: elector.hasUndescribedData),
             undescribedHaveQuorum: elector.machine.othersFormQuorum(where: elector.hasUndescribedData),
             older: membership.otherVoters.first(where: elector.hasOlderData))

@@ -93,7 +93,7 @@ struct ClusterIDTests {
         ring.advance(milliseconds: 10_000)
         #expect(ring.serving == [2, 3] && ring.shows(6, at: 2) && ring.nodes[2].currentEpoch == 2)
         #expect(ring.hasSaid(2, "server 1 has cluster id 00000000000000ab") && !ring.hasSaid(2, "mv "))
-        #expect(ring.hasSaid(1, "conclave data give-up '/data'"))
+        #expect(ring.remedies[1]?.last == .choose)
         try ring.crash(1) { $0 = SimulatedDisk() }
         ring.advance(milliseconds: 2_000)
         #expect(ring.allServe(1...6))

@@ -41,7 +41,9 @@ struct HealingTests {
         ring.heal(behind)
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
-        #expect(ring.hasSaid(victim, "conclave data recover") && ring.hasSaid(victim, "docs/operations/Recovery.md"))
+        #expect(
+            [victim, nil, behind].contains { ring.advisesRecovery(victim, of: $0) }
+                && ring.hasSaid(victim, "docs/operations/Recovery.md"))
 
         ring.heal()
         ring.advance(milliseconds: 5_000)

@@ -2,6 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveWire
 import Testing
 
@@ -40,6 +41,11 @@ extension ReplicaRing {
     }
 
     func hasSaid(_ id: ServerID, _ text: String) -> Bool { notes[id, default: []].contains { $0.contains(text) } }
+
+    /// Whether a server has advised recovering `target`, which is `nil` for that server itself.
+    func advisesRecovery(_ id: ServerID, of target: ServerID?) -> Bool {
+        remedies[id, default: []].contains { if case .recover(target, _) = $0 { true } else { false } }
+    }
 }
 
 extension SimulatedDisk {

@@ -2,8 +2,8 @@ import ConclaveCore
 import ConclaveStorage
 import ConclaveWire
 
-/// Tells the operator what to do, from what a member has and what it has heard. All members that have heard each other
-/// advise keeping the same copy, and every command comes with what it would lose.
+/// Tells the operator what to do, from what a member has and what it has heard. Of the copies of one history, all members
+/// that have heard each other advise keeping the same. Between unrelated histories, the advice never picks one.
 struct RecoveryAdvice {
     /// The first part of a message, which ends with a blank, and the remedy that completes it.
     typealias Verdict = (finding: String, remedy: Remedy)
@@ -19,6 +19,8 @@ struct RecoveryAdvice {
     let own: Voter
     /// Whether this server has loaded its own files, and misses nothing in them.
     let isWhole: Bool
+    /// This server's history and what it holds, as text.
+    let holding: String
     let peers: [Voter]
     /// The history that has replaced this server's.
     var successor: ClusterID?
@@ -48,9 +50,10 @@ struct RecoveryAdvice {
         let mine = own.summary
         if let older {
             let finding =
-                "server \(older) has no cluster id, and has data from before this server's history began. They do "
-                + "not vote together, and both keep their files. Do not start Apache's server on this server's files. "
-            return (finding, .yield(to: older, losing: mine.lastText))
+                "this server has \(holding). Server \(older) has no cluster id, and holds another history, which may be "
+                + "older or newer, and may be in use; 'conclave data show' prints its last write. They do not vote "
+                + "together, and both keep their files. Do not start Apache's server on this server's files. "
+            return (finding, .chooseBeside(older: older))
         }
         let rivals = peers.filter { $0.summary.isRival(of: mine) && ($0.summary.hasData || $0.hasLeader) }
         let needsData = !isWhole || !mine.hasData
@@ -58,7 +61,9 @@ struct RecoveryAdvice {
         // An empty server may try to follow a candidate that will never lead.
         let settled = peers.filter { $0.hasLeader && ($0.summary.id != nil || $0.summary.hasData) }
         if undescribedHaveQuorum || settled.contains(where: { !$0.summary.isRival(of: mine) }) {
-            guard successor == nil else { return ("the others go on without it. ", .rejoin) }
+            guard successor == nil else {
+                return ("the others go on with a history that has replaced this one. ", .join)
+            }
             return ("the others can serve without it, and it joins them by itself. ", .checkNetwork)
         }
         if let leader = settled.first(where: { $0.summary.hasData || !mine.hasData }) {
@@ -69,8 +74,8 @@ struct RecoveryAdvice {
             !copy.summary.awaitsQuorum || !copies.contains { copy.summary.fork.map($0.summary.hasWrites) == true }
         }
         if copies.contains(where: { one in copies.contains { $0.summary.divergesFrom(one.summary) } }) {
-            guard mine.hasData, let rival = rivals.max(by: { $1.summary.outranks($0.summary) }) else {
-                return ("the servers that answer have different histories, ", .readOtherLogs)
+            guard mine.hasData, let rival = rivals.first(where: { !mine.replaces($0.summary) }) ?? rivals.first else {
+                return ("the servers that answer have different histories. ", .readOtherLogs)
             }
             return choice(against: rival)
         }
@@ -99,16 +104,17 @@ struct RecoveryAdvice {
     /// The advice for two histories, of which the operator can keep only one.
     private func choice(against rival: Voter) -> Verdict {
         let (mine, theirs) = (own.summary, rival.summary)
-        let sides = "it has \(mine.label), and server \(rival.server) has \(theirs.label). "
-        let doubt =
-            "Start the servers that are down. Neither a leader nor a later write shows which history you need, because "
-            + "emptied servers may have begun a new one. If the following choice is the wrong one, see the manual. "
-        let isStale = theirs.replaces(mine) || successor == theirs.id
-        if mine.replaces(theirs) || !isStale && !rival.hasLeader && mine.hasData && mine.outranks(theirs) {
-            return (sides + (mine.replaces(theirs) ? "This history has replaced that one. " : doubt), .keep)
+        let sides =
+            "it has \(holding), and server \(rival.server) has \(theirs.label)\(rival.hasLeader ? " with a leader" : ""). "
+        if mine.replaces(theirs) { return (sides + "This history has replaced that one. ", .keep) }
+        if theirs.replaces(mine) || successor != nil && successor == theirs.id {
+            return (sides + "That history has replaced this one, so this server does not follow it. ", .join)
         }
-        let stale = "That history has replaced this one, so this copy is stale and this server does not follow it. "
-        return (sides + (rival.hasLeader ? "That history has a leader. " : "") + (isStale ? stale : doubt), .join)
+        guard mine.hasData else { return (sides + "This server has no copy that it could keep. ", .join) }
+        let doubt =
+            "Neither a leader nor a later write shows which history you need, because emptied servers may have begun a "
+            + "new one. Start the servers that are down, compare their logs, and then choose. "
+        return (sides + doubt, .choose)
     }
 }
 
@@ -138,16 +144,5 @@ extension HistorySummary {
     fileprivate func divergesFrom(_ other: Self) -> Bool {
         guard isRival(of: other), let last = copy.last, let theirs = other.copy.last else { return isRival(of: other) }
         return copy.id != other.copy.id || last.isLater(than: theirs) && theirs.isLater(than: last)
-    }
-
-    /// Orders histories without a leader. One that the operator has recovered comes first, and then the later write.
-    fileprivate func outranks(_ other: Self) -> Bool {
-        // Data without a cluster id is Apache's, and the servers of the other history offer to give way to it.
-        guard id != nil else { return true }
-        guard (fork == nil) == (other.fork == nil) else { return fork != nil }
-        if let time = copy.last?.time?.milliseconds, let theirs = other.copy.last?.time?.milliseconds, time != theirs {
-            return time > theirs
-        }
-        return (zxid, id?.rawValue ?? 0) > (other.zxid, other.id?.rawValue ?? 0)
     }
 }

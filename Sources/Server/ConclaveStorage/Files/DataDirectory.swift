@@ -48,7 +48,8 @@ struct DataDirectory: Sendable {
         for name in try volume.list(snapshots) where FileName.logZxid(name) != nil {
             throw StorageError(
                 .layout, file: PathText.join(snapshots, name),
-                "a log is in the folder of snapshots, although logs belong in \(logs); move it, or set dataLogDir")
+                "a log is in the folder of snapshots, although logs belong in \(logs)"
+            ).advising(.nameLogDirectory)
         }
         for name in try volume.list(logs) where FileName.snapshot(name) != nil {
             throw StorageError(

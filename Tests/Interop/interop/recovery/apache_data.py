@@ -8,7 +8,7 @@ from ..healing import only_ours
 from .other_servers import as_apache
 from .steps import create, draw_token, has_node, lose_volumes, recover, tool
 
-ERROR = "has no cluster id, and has data from before"
+ERROR = "has no cluster id, and holds another history"
 
 
 def wait_for_error(server):

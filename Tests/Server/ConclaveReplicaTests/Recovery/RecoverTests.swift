@@ -60,7 +60,7 @@ import Testing
         }
         if hasMet {
             meet([2, 1, 3], milliseconds: 33_000)
-            #expect(ring.serving.isEmpty && ring.hasSaid(3, "run 'conclave data recover' on server 2"))
+            #expect(ring.serving.isEmpty && ring.advisesRecovery(3, of: 2))
         }
         try decide(.recover, on: 2)
         meet([2, 1, 3])
@@ -106,8 +106,8 @@ import Testing
         try decide(.recover, on: 1)
         meet([1, 2])
         meet([3], milliseconds: 8_000)
-        #expect(ring.serving.isEmpty && ring.hasSaid(2, "does not follow it"))
-        #expect(!ring.ids.contains { ring.hasSaid($0, "give-up") })
+        #expect(ring.serving.isEmpty && ring.advisesRecovery(2, of: nil))
+        #expect(ring.remedies.values.joined().allSatisfy { ![.join, .keep, .choose].contains($0) })
         ring.cut(2)
         ring.advance(milliseconds: 8_000)
         #expect(ring.serving.isEmpty)
@@ -124,7 +124,7 @@ import Testing
         meet([1, 3])
         try expectHigherTokens()
         meet([2], milliseconds: 8_000)
-        #expect(ring.serving == [1, 3] && ring.shows(6, at: 2) && ring.hasSaid(2, "does not follow it"))
+        #expect(ring.serving == [1, 3] && ring.shows(6, at: 2) && ring.remedies[2]?.last == .join)
     }
 
     @Test("Old disks that return after a recovery and later writes are told to give up, and never to recover")
@@ -137,8 +137,7 @@ import Testing
         for id in ring.ids { ring.cut(id) }
         for id: ServerID in [2, 3] { try ring.crash(id) { $0 = old[Int(id.rawValue) - 1] } }
         meet(ring.ids, milliseconds: 8_000)
-        #expect(ring.hasSaid(2, "conclave data give-up '/data'") && ring.hasSaid(2, "lose every write that only this"))
-        #expect(!ring.ids.contains { ring.hasSaid($0, "conclave data recover") })
+        #expect(ring.remedies[2]?.last == .join && Set(ring.remedies.values.joined()).isSubset(of: [.join, .keep]))
     }
 
     @Test("Members with damaged files report their intact writes, and do not follow a recovered copy that lacks them")
@@ -150,7 +149,7 @@ import Testing
         }
         try decide(.recover, on: 1)
         meet(ring.ids, milliseconds: 8_000)
-        #expect(ring.serving.isEmpty && [1, 2].allSatisfy { ring.hasSaid($0, "recover' on server 3") })
+        #expect(ring.serving.isEmpty && [1, 2].allSatisfy { ring.advisesRecovery($0, of: 3) })
         try decide(.recover, on: 3)
         meet([3], milliseconds: 8_000)
         #expect(ring.allServe(1...6))
@@ -171,7 +170,7 @@ import Testing
         #expect(
             ring.serving.isEmpty && ring.hasSaid(2, "prove writes through")
                 && ring.hasSaid(2, "lacks only its snapshots"))
-        #expect(ring.hasSaid(2, "give-up' on server 2"))
+        #expect(ring.remedies[2]?.last == .giveUp(on: 2))
         try decide(.giveUp, on: 2)
         meet([2], milliseconds: 8_000)
         #expect(ring.allServe(1...4))
@@ -183,7 +182,7 @@ import Testing
         ring.cut(1)
         try ring.crash(2) { for path in $0.paths where path.hasPrefix(SimulatedDisk.folder) { $0.lose(path) } }
         ring.advance(milliseconds: 33_000)
-        #expect(ring.serving == [2, 3, 4, 5] && !ring.hasSaid(2, "conclave data"))
+        #expect(ring.serving == [2, 3, 4, 5] && ring.remedies[2, default: []].allSatisfy { $0 == .checkNetwork })
     }
 
     @Test("Running recover on a stale member does not stop the majority that still serves")
@@ -191,7 +190,7 @@ import Testing
         meet([2, 3])
         try decide(.recover, on: 1)
         meet([1], milliseconds: 8_000)
-        #expect(ring.serving == [2, 3] && ring.hasSaid(1, "conclave data give-up"))
+        #expect(ring.serving == [2, 3] && ring.remedies[1]?.last == .choose)
         try decide(.giveUp, on: 1)
         meet([1])
         #expect(ring.allServe(1...6))

@@ -75,4 +75,27 @@ struct HistoryRuleTests {
             for client in clients { await client.close() }
         }
     }
+
+    @Test("A writer without the admin permission takes no entry away, and its own entries hide no others")
+    func narrowWriter() async throws {
+        try await WatchedServer.run { admin in
+            func connect(_ user: String) async throws -> (ZooKeeperClient, SharedConfiguration<[UInt8]>) {
+                let options = ZooKeeperClient.Options(
+                    sessionTimeout: .seconds(30), credentials: [.digest(user: user, password: "secret")])
+                let client = try await ZooKeeperClient.connect(to: admin.server.connectString, options: options)
+                return (client, SharedConfiguration(client, at: "/c", options: .init(historyLimit: 9)))
+            }
+            let ((owner, owners), (service, services)) = (try await connect("operator"), try await connect("service"))
+            try await owners.publish([0])
+            try await service.create("/who", [], acl: .creatorOnly)
+            let (first, second) = (try await owner.acl(of: "/c").acl, try await service.acl(of: "/who").acl[0].identity)
+            try await owner.setACL(of: "/c", to: first + [ACL([.read, .write], for: second)])
+            try await owner.setACL(of: "/c/history", to: first + [ACL(.all, for: second)])
+            try await services.publish([1])
+            #expect(try await owners.history().map(\.value) == [[0]])
+            try await owners.rollBack(to: 0)
+            #expect(try await owners.history().map(\.value) == [[0], [1], [0]])
+            for client in [owner, service] { await client.close() }
+        }
+    }
 }

@@ -95,6 +95,12 @@ struct AdviceFollower {
             }
             running.fail(.adviceHelps, "server \(member + 1) advises \(step), which loses write \(newestWrite)")
         }
+        let discarded = steps.filter { [.giveUp, .wipeVersion2].contains($0.action) }.map(\.member)
+        if !discarded.isEmpty, newestWrite >= 0, !running.state.ledger.forgiven.has(newestWrite),
+            members.indices.allSatisfy({ discarded.contains($0) || !members[$0].survivingWrites.has(newestWrite) })
+        {
+            running.fail(.adviceHelps, "server \(member + 1) advises only \(steps), which loses write \(newestWrite)")
+        }
         return steps
     }
 
@@ -108,9 +114,7 @@ struct AdviceFollower {
         switch refusal.error.remedy {
         case .cancel: return [OperatorStep(.cancel, refusal.member)]
         case .nameLogDirectory: return [OperatorStep(.moveLogs, refusal.member)]
-        default:
-            let isAboutLogs = refusal.error.description.contains("move it, or set dataLogDir")
-            return isAboutLogs ? [OperatorStep(.moveLogs, refusal.member)] : []
+        default: return []
         }
     }
 
@@ -136,17 +140,20 @@ struct AdviceFollower {
         let keepsOwn = members[index].files.id == members[keeper].files.id
         let rivals = members.indices.filter { ![nil, members[keeper].files.id].contains(members[$0].files.id) }
         switch remedy {
-        case .yield(let older, _):
-            guard !holders.contains(index) else { return [OperatorStep(.wipeVersion2, older.index)] }
+        case .chooseBeside(let older):
             let callers = running.servers.filter { server in
                 server.said.contains { server.remedies[$0]?.olderServer != nil }
+            }.map(\.id.index)
+            if callers.contains(where: holders.contains), running.state.planted != .yieldsToStrayApache {
+                return [OperatorStep(.wipeVersion2, older.index)]
             }
-            return callers.map { OperatorStep(.giveUp, $0.id.index) }
+            return callers.map { OperatorStep(.giveUp, $0) }
         case .recover(let server, _): return [OperatorStep(.recover, server?.index ?? index)]
         case .giveUp(let server): return [OperatorStep(.giveUp, server.index)]
-        case .rejoin: return [OperatorStep(.giveUp, index)]
         case .compareCopies: return [OperatorStep(.recover, keeper)]
-        case .join, .keep: return (keepsOwn ? rivals : [index]).map { OperatorStep(.giveUp, $0) }
+        // The history that has replaced this server's may be gone again, and then there is nothing to choose.
+        case .join where rivals.isEmpty: return [OperatorStep(.giveUp, index)]
+        case .join, .keep, .choose: return (keepsOwn ? rivals : [index]).map { OperatorStep(.giveUp, $0) }
         case .restoreOrBeginEmpty:
             return members.indices.map { OperatorStep(.cancel, $0) } + [OperatorStep(.restoreAll)]
         case .checkNetwork, .awaitQuorum, .readOtherLogs: return []
@@ -168,5 +175,5 @@ extension ServerID {
 }
 
 extension Remedy {
-    fileprivate var olderServer: ServerID? { if case .yield(let server, _) = self { server } else { nil } }
+    fileprivate var olderServer: ServerID? { if case .chooseBeside(let server) = self { server } else { nil } }
 }

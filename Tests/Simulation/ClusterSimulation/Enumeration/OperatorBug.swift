@@ -1,4 +1,4 @@
-/// Faults that version 0.1.0 had in its recovery. The enumeration must find each of them.
+/// Faults that earlier releases had in its recovery. The enumeration must find each of them.
 package enum OperatorBug: String, CaseIterable, Sendable {
     /// After `accept-loss`, the next leader only increments the epoch, so that earlier tokens are issued again.
     case reusesEpochs
@@ -18,6 +18,8 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     case hidesSnapshots
     /// A recovery ignores the epochs that the survivor has heard from another history.
     case forgetsRivalEpoch
+    /// Beside an Apache member with older data, the only step on offer is to give up Conclave's data.
+    case yieldsToStrayApache
 
     /// The actions to which the search for this bug is restricted. The restriction only saves time.
     var actions: [OperatorStep.Action] {
@@ -31,6 +33,7 @@ package enum OperatorBug: String, CaseIterable, Sendable {
         case .outvotesApache: [.migrateFirst, .migrateOthers, .tryAlone]
         case .hidesSnapshots: [.separateLogs, .loseLogs]
         case .forgetsRivalEpoch: [.age, .wipeOthers, .startMuchLater]
+        case .yieldsToStrayApache: [.triedApache]
         }
     }
 }

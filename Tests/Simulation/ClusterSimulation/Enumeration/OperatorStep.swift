@@ -29,6 +29,12 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case migrateFirst = "migrate-first"
         /// As the first step: Apache's servers have written the history, and only this member still runs Apache's.
         case migrateOthers = "migrate-others"
+        /// As the first step: Apache's server takes this member's place, after it has run standalone and stored a node.
+        case triedApache = "tried-apache"
+        /// As the first step: Apache's server takes this member's place, from an ensemble that no client has used.
+        case unwrittenApache = "unwritten-apache"
+        /// As the first step: the others are restored and take a write, and Apache's server gets this member's files.
+        case staleApache = "stale-apache"
         /// As the first step: the members keep their logs on a second volume, and have a snapshot of every write.
         case separateLogs = "separate-logs"
         case loseLogs = "lose-logs"
@@ -43,7 +49,13 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case outliveDisks = "outlive-disks"
 
         /// Whether the action can only be the first step.
-        var isOpening: Bool { [.migrateFirst, .migrateOthers, .separateLogs, .age, .outliveDisks].contains(self) }
+        var isOpening: Bool {
+            [
+                .migrateFirst, .migrateOthers, .separateLogs, .age, .outliveDisks, .triedApache, .unwrittenApache,
+                .staleApache,
+            ]
+            .contains(self)
+        }
         var decision: Decision? { Decision(rawValue: rawValue) }
         var namesMember: Bool { ![.start, .restoreAll, .separateLogs, .age, .outliveDisks].contains(self) }
         var isStart: Bool { [.start, .startOnly, .startWithout, .startLate].contains(self) }

@@ -133,7 +133,7 @@ final class RunningEnsemble {
             switch before.list {
             case .all: .member(of: servers.map(\.id))
             case .onlyItself: .member(of: [server.id])
-            case .standalone: .alone
+            case .standalone: before.isApache ? .aloneAsEarlierRelease : .alone
             }
         (server.disk, server.logDirectory, server.said) = (before.disk, before.logDirectory, [])
         server.isApache = before.isApache

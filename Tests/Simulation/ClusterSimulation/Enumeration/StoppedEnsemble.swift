@@ -68,6 +68,8 @@ struct StoppedEnsemble: Sendable {
         // Elsewhere these shortcuts would only reach deeper states sooner, and multiply the work.
         if step.action == .wipeOthers || step.action == .startMuchLater { return isAged }
         guard members.contains(where: \.isApache), !step.action.isStart else { return true }
+        // Such a member has replaced a disk already. Once emptied, it votes at once, so a second loss could go unnoticed.
+        if members.contains(where: { $0.isApache && $0.isTrial }) { return false }
         return !members[step.member].isApache && [.wipe, .wipeVersion2, .tryAlone].contains(step.action)
     }
 
@@ -122,10 +124,24 @@ struct StoppedEnsemble: Sendable {
                 for index in members.indices { _ = try next.restore(index, members[index].disk) }
                 self = next
             case .wipe: members[index].wipe(index)
-            case .tryAlone:
+            case .tryAlone, .triedApache:
                 members[index].wipe(index)
+                members[index].isApache = step.action == .triedApache
                 self = RunningEnsemble(self, trace: trace).tryAlone(index)
                 members[index].isTrial = true
+            case .unwrittenApache:
+                var unused = StoppedEnsemble()
+                for other in members.indices { unused.members[other].isApache = true }
+                let running = RunningEnsemble(unused, trace: trace)
+                running.start(Array(members.indices))
+                running.settle(within: RunningEnsemble.electionMilliseconds)
+                members[index] = running.stopped().members[index]
+                members[index].isTrial = true
+            case .staleApache:
+                for other in members.indices where other != index { change(OperatorStep(.restore, other)) }
+                self = after(OperatorStep(.startWithout, index), trace: trace)
+                members[index].replace(disk.removing("/data/conclave.").removing(OperatedServer.folder + "conclave."))
+                members[index].isApache = true
             case .migrateFirst, .migrateOthers:
                 self = .initial(planted: planted, isApache: true)
                 for other in members.indices {

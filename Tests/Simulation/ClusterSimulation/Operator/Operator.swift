@@ -271,7 +271,7 @@ struct Operator {
         let named = members.filter { $0.replica?.clusterID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
         let others = calls.filter {
-            [.join, .rejoin].contains($0.remedy) && $0.server.replica?.clusterID != chosen?.replica?.clusterID
+            [.join, .choose].contains($0.remedy) && $0.server.replica?.clusterID != chosen?.replica?.clusterID
         }
         .compactMap { call in call.server.replica?.clusterID.map { (server: call.server, id: $0) } }
         let hasLeader = chosen?.isServing == true

@@ -31,6 +31,8 @@ import Testing
             "restore:2,list-self:2,continue-alone:2,continue-alone:1",
             // A server that had been tried alone replaced the data of Apache's members.
             "migrate-first:3,try-alone:3", "migrate-first:1,try-alone:1,start-late:1",
+            // A healthy ensemble was told to give up its data for a stray Apache member.
+            "tried-apache:3", "unwritten-apache:1", "stale-apache:3",
             // Members without their logs claimed to have no data.
             "separate-logs,lose-logs:1,lose-logs:2", "separate-logs,lose-logs:1,lose-logs:2,recover:3",
             "separate-logs,lose-logs:1,lose-logs:2,lose-logs:3",

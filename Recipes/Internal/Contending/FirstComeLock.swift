@@ -119,6 +119,8 @@ struct FirstComeLock: Sendable {
     }
 
     /// Creates the lock node and writes the attempt's id into the parent. Returns `nil` if the node already exists.
+    ///
+    /// All holders use the same node name, but each raises the parent's version, which a guarded write can check.
     private func make(
         _ id: AttemptID, over version: Int32, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Claim? {

@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                ".ci/{outside,steady-tests} "
+                ".ci/{api_interfaces.py,outside,steady-tests} "
                 "Benchmarks/{build-times,embedded,embedded_cases,many-readers,new-keys,overload,soak} "
                 "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
@@ -92,7 +92,7 @@ STAGES = [
     Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
         "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples docc tool",
     ], needs=["build"]),
-    Stage("api", "quick", "the public API is compatible with every release", [".ci/api"], needs=["build"]),
+    Stage("api", "quick", "the public API is compatible with every release", [".ci/api"]),
     Stage("tests", "quick", "all Swift tests, as the README runs them", [
         ("timeout --kill-after=10 1200 swift test --event-stream-output-path .build/tests.jsonl || "
          "{ status=$?; .ci/unfinished .build/tests.jsonl | tail -n 30; exit $status; }"),

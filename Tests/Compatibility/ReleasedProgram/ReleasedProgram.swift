@@ -3,6 +3,10 @@ import ConclaveServer
 import Recipes
 import RecipesTesting
 
+private struct Settings: Codable, Hashable, ConfigurationValue { var rate = 1 }
+private struct Job: Codable, Hashable, QueueItem { var order = 1 }
+private typealias Labels = [String: String]
+
 /// Does what most programs do, with a server of its own, and says what came of it.
 public func runReleasedProgram() async throws -> [String] {
     try await withTestEnsemble(servers: 1) { ensemble in

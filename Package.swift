@@ -183,14 +183,6 @@ let package = Package(
             path: "Benchmarks/RecipeLoad",
             swiftSettings: strict),
         .executableTarget(
-            name: "lock-holder", dependencies: ["ConclaveLibC", "Recipes"], path: "Benchmarks/LockHolder",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "first-service", dependencies: ["Recipes"], path: "Benchmarks/FirstService", swiftSettings: strict),
-        .executableTarget(
-            name: "embedded-replica", dependencies: ["RecipesEmbedded"], path: "Benchmarks/EmbeddedReplica",
-            swiftSettings: strict),
-        .executableTarget(
             name: "conclave-bench",
             dependencies: [
                 "ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient",
@@ -386,6 +378,15 @@ let package = Package(
             swiftSettings: strict),
         .executableTarget(
             name: "interop-holder", dependencies: ["Recipes"], path: "Tests/Interop/swift", swiftSettings: strict),
+        .executableTarget(
+            name: "lock-holder", dependencies: ["ConclaveLibC", "Recipes"], path: "Tests/Interop/services/LockHolder",
+            swiftSettings: strict),
+        .executableTarget(
+            name: "first-service", dependencies: ["Recipes"], path: "Tests/Interop/services/FirstService",
+            swiftSettings: strict),
+        .executableTarget(
+            name: "embedded-replica", dependencies: ["RecipesEmbedded"], path: "Tests/Interop/services/EmbeddedReplica",
+            swiftSettings: strict),
         .executableTarget(name: "type-sizes", path: "Tests/Rules/TypeSizes", swiftSettings: strict),
         .testTarget(
             name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], path: "Tests/Rules/TidyTests",

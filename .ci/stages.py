@@ -13,13 +13,12 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                ".ci/{api_interfaces.py,outside,steady-tests} "
-                "Benchmarks/{build-times,embedded,embedded_cases,many-readers,new-keys,overload,soak} "
-                "Benchmarks/{dead-holder,recipe_tools,same-traces,slow-disks,stability,stability_cases,stopped-leader}")
+                ".ci/{api_interfaces.py,outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,old_followers,reconnections,"
                "fencing,histories,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
-               "service,statefulset,streams*}.py Tests/Interop/interop/{deployments,production,recovery}")
+               "service,statefulset,streams*,goals,relay,traits}.py "
+               "Tests/Interop/interop/{deployments,embedded,load,production,recovery,stability,takeovers}")
 SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
          "Tests/Deployment/{run,*.sh,guest/*.sh}")
 
@@ -158,33 +157,23 @@ STAGES = [
     Stage("frozen-tests", "deep", "all Swift tests beside two busy loops, while their process is frozen now and then", [
         ".ci/steady-tests freezes --seed $SEED",
     ], needs=["build"], limit_minutes=45),
-    Stage("stopped-leader", "deep", "the next replica leads within 100 ms of SIGTERM, and no two overlap", [
-        "sync; Benchmarks/stopped-leader",
-        "Benchmarks/stopped-leader --kill -n 2",
-        "Benchmarks/stopped-leader --outage 20 -n 2",
-        "Benchmarks/stopped-leader --outage 60 -n 1",
+    Stage("takeovers", "deep", "a lock or a leadership passes on in time after a signal or an outage", [
+        f"{INTEROP} Tests/Interop/run stopped-leader dead-holder",
     ], needs=["release"]),
     Stage("embedded", "deep", "replicas that embed their ensemble fail over safely, and the page's procedures work", [
-        "command -v ip || { apt-get -qq update && apt-get -qq install --no-install-recommends iproute2; }",
-        "sync; Benchmarks/embedded",
+        # Without root, the checks would be skipped, which fails a run in which none has passed.
+        f"{INTEROP} Tests/Interop/run --verbose embedded",
     ], needs=["release"]),
     Stage("hummingbird", "deep", "two versions of a Hummingbird service share locks and settings, tested over HTTP", [
         INSTALL_SQLITE,
         "export CONCLAVE_HUMMINGBIRD=1; "
         + nested_package_tests("Tests/Compatibility/Integrations") + " --filter BankTests",
     ], needs=["build"], limit_minutes=30),
-    Stage("dead-holder", "deep", "the lock of a killed holder is free at once, and that of a stopped holder is not", [
-        "Benchmarks/dead-holder",
-        "Benchmarks/dead-holder --expiry",
-    ], needs=["release"]),
     Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
-        "sync; Benchmarks/overload",
-        "Benchmarks/many-readers",
-        "Benchmarks/new-keys",
+        f"{INTEROP} Tests/Interop/run overload many-readers new-keys",
     ], needs=["release"]),
     Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [
-        "sync; Benchmarks/soak",
-        "Benchmarks/soak --sessions",
+        f"{INTEROP} Tests/Interop/run soak",
     ], needs=["release"], limit_minutes=90),
     Stage("leadership", "deep", "a faulty leader is replaced, and short stalls cause no election", [
         "Benchmarks/leadership hangs -n 3",
@@ -243,15 +232,10 @@ STAGES = [
         "OBJECTS=.build/release/conclave.product/Objects.LinkFileList Tests/Deployment/run systemd",
     ], needs=["release"], limit_minutes=60),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
-        "Benchmarks/stability phases -n 2 -j 4",
-        "Benchmarks/stability links -s 60",
-        "Benchmarks/stability clients -s 60",
-        "Benchmarks/stability cpu-limit -s 60",
+        f"{INTEROP} Tests/Interop/run stability",
     ], needs=["release"]),
     Stage("slow-disks", "deep", "slow disks on all servers cost no lock, and no more elections than Apache has", [
-        # The short interop check installs the packages that Apache's servers need.
-        f"{INTEROP} Tests/Interop/run healing-apache",
-        "Benchmarks/slow-disks",
+        f"{INTEROP} Tests/Interop/run slow-disks",
     ], needs=["release"]),
     Stage("kubernetes", "deep", "the manifests and the manual's procedures, with the real API server and controllers", [
         f"{INTEROP} Tests/Interop/run --jobs 2 kube",

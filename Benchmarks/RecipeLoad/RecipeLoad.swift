@@ -37,7 +37,7 @@ struct RecipeLoad {
         \(RecipeMeasurement.all.map { "  \($0.name.padding(toLength: 28, withPad: " ", startingAt: 0))\($0.text)" }
             .joined(separator: "\n"))
 
-        The name soak is the client of Benchmarks/soak, which sends it commands on standard input. Its recipes are:
+        The name soak is the client of Tests/Interop/run soak, which sends it commands on standard input. Its recipes are:
         \(Soak.names.joined(separator: ", "))
 
         Prints `NAME VALUE UNIT`. Ends with status 1 if a request failed, 2 if the command line was not understood.

@@ -1,1 +1,1 @@
-"""What the benchmarks of the recipes need besides their workloads: servers, a relay that delays, and etcd."""
+"""What the comparison of the recipes needs besides its workloads and the harness."""

@@ -1,7 +1,7 @@
 import Recipes
 import Synchronization
 
-/// The client of `Benchmarks/soak`. It calls recipes on command, while the script injects faults and samples heaps.
+/// The client of the checks `soak`. It calls recipes on command, while the check injects faults and samples heaps.
 package final class Soak: Sendable {
     /// The answer to every command.
     package struct Answer: Encodable, Sendable {

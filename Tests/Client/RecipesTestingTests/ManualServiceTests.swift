@@ -60,7 +60,10 @@ struct ManualServiceTests {
         "The example services in these tests and in the benchmark match the text of the manual",
         arguments: [
             ("ServerApplications", "runBilling", #filePath), ("LeaderElection", "Singleton(", #filePath),
-            ("ServerApplications", "runBilling", #filePath + "/../../../../Benchmarks/FirstService/FirstService.swift"),
+            (
+                "ServerApplications", "runBilling",
+                #filePath + "/../../../Interop/services/FirstService/FirstService.swift"
+            ),
         ] as [(String, String, String)])
     func sameText(name: String, mark: String, file: String) throws {
         let page = URL(fileURLWithPath: #filePath + "/../../../../docs/library/\(name).md").standardized

@@ -12,6 +12,7 @@ import traceback
 import typing
 
 from . import harness, jute, releases
+from .traits import Trait
 
 #: Those that are done quickly come first.
 MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
@@ -24,33 +25,18 @@ MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "pe
            "metric_causes", "alerts", "recipe_views", "databases", "engines",
            "recovery.lost_volumes", "recovery.fenced_row", "recovery.other_servers", "recovery.apache_data",
            "recovery.full_leader",
-           "production.page")
-
-#: Beginnings of the names of checks that measure times or memory, or open very many connections: nothing runs beside them.
-ALONE = ("kill", "peers", "partition", "hostile", "failover", "wide", "search-million", "recipes-million",
-         "sasl-flapping", "words-once", "recovery-volumes")
-#: These may have to build an earlier release, which would disturb other checks.
-ALONE += ("earlier", "elections-releases", "recovery-earlier")
-
-#: These restart many processes, or expect locks to survive a failover.
-ALONE += ("deploy-", "restarts-500", "members-")
-
-#: Checks in which Apache's release matters run against both; the others run against the newer one.
-BOTH = ("client-all", "client-optimized", "files-to-apache", "files-from-apache-killed", "locks-curator", "quorum-mix-acc-1", "quorum-mix-caa-1",
-        "migration-restart", "recovery-apache-joins", "recovery-apache-members", "recovery-apache-standalone",
-        "apache-data-trial", "apache-data-emptied")
-
-#: Beginnings of the names of the checks that `--part slow` runs and `--part fast` leaves out.
-SLOW = ("failover-kill", "failover-term", "cron", "referee-stores", "earlier", "elections-releases", "client-",
-        "sasl-flapping", "words-once", "recovery-", "apache-data-", "production", "deploy-", "restarts-500", "members-")
+           "production.page",
+           "takeovers.stopped_leader", "takeovers.dead_holder", "embedded.checks", "stability.checks",
+           "load.overload", "load.many_readers", "load.new_keys", "load.soak")
 
 
 class Check(typing.NamedTuple):
     name: str
     text: str
     function: typing.Callable
+    traits: Trait = Trait.NONE
     #: Whether it runs only when it is asked for.
-    is_long: bool
+    is_long: bool = False
     release: releases.Release = releases.NEWER
 
 
@@ -58,8 +44,8 @@ def all_checks():
     found = []
     for name in MODULES:
         module = importlib.import_module("." + name, __package__)
-        found += [Check(*check, False) for check in module.CHECKS]
-        found += [Check(*check, True) for check in getattr(module, "LONG_CHECKS", ())]
+        found += [Check(*check) for check in module.CHECKS]
+        found += [Check(*check, is_long=True) for check in getattr(module, "LONG_CHECKS", ())]
     return found
 
 
@@ -68,7 +54,7 @@ def with_releases(checks, version):
     if version:
         return [check._replace(release=releases.RELEASES[version]) for check in checks]
     return [check._replace(release=release) for check in checks for release in (releases.OLDER, releases.NEWER)
-            if release is releases.NEWER or check.name in BOTH]
+            if release is releases.NEWER or Trait.BOTH_RELEASES in check.traits]
 
 
 def main():
@@ -89,7 +75,7 @@ def main():
     harness.thorough = options.long
     checks = all_checks()
     if options.part:
-        checks = [check for check in checks if check.name.startswith(SLOW) == (options.part == "slow")]
+        checks = [check for check in checks if (Trait.SLOW in check.traits) == (options.part == "slow")]
     if options.list:
         for check in checks:
             print(f"{check.name:24} {check.text}{' (--long)' if check.is_long else ''}")
@@ -125,9 +111,9 @@ def main():
     results = []
     try:
         if options.jobs > 1:
-            for check in [check for check in checks if check.name.startswith(ALONE)]:
+            for check in [check for check in checks if Trait.ALONE in check.traits]:
                 results.append(perform(check, options.verbose))
-            together([check for check in checks if not check.name.startswith(ALONE)], options, results)
+            together([check for check in checks if Trait.ALONE not in check.traits], options, results)
         else:
             for check in checks:
                 results.append(perform(check, options.verbose))

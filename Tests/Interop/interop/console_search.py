@@ -22,6 +22,7 @@ from .jute import (
     path_version_,
     set_data_,
 )
+from .traits import Trait
 
 BATCH = 2_000
 
@@ -128,5 +129,6 @@ CHECKS = [
     ("search-changing", "the console lists each child once while others come and go, and obeys ACLs", check_changing),
 ]
 LONG_CHECKS = [
-    ("search-million", "a search among a million children takes a second and delays no write by 10 ms", check_million),
+    ("search-million", "a search among a million children takes a second and delays no write by 10 ms", check_million,
+     Trait.ALONE),
 ]

@@ -22,6 +22,7 @@ from .harness import (
     expect_equal,
     temporary_folder,
 )
+from .traits import Trait
 
 PACKAGE = "cronsim==2.8"
 SEED = int(os.environ.get("INTEROP_SEED", "1"))
@@ -98,4 +99,4 @@ def check():
     return "\n".join(lines)
 
 
-CHECKS = [("cron", f"the next times of {EXPRESSIONS:,} generated expressions are those of cronsim", check)]
+CHECKS = [("cron", f"the next times of {EXPRESSIONS:,} generated expressions are those of cronsim", check, Trait.SLOW)]

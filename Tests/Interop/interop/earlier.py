@@ -12,6 +12,7 @@ from pathlib import Path
 from . import harness
 from .harness import Skipped, expect, expect_equal, wait_until
 from .releases import ROOT
+from .traits import Trait
 
 COMMIT = "cdefad8"
 RELEASES = ("272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03")
@@ -250,4 +251,5 @@ def check_earlier():
         above_locks(tools)
 
 
-CHECKS = [("earlier", f"the tool of {COMMIT} and this one share locks, queues, ids, counters and configurations", check_earlier)]
+CHECKS = [("earlier", f"the tool of {COMMIT} and this one share locks, queues, ids, counters and configurations", check_earlier,
+           Trait.SLOW | Trait.ALONE)]

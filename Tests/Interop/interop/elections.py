@@ -14,6 +14,7 @@ from . import earlier, harness
 from .harness import expect, expect_equal, wait_until
 from .jute import EXISTS, GET_CHILDREN, open_session, path_watch_
 from .locks import Speaker
+from .traits import Trait
 
 SESSION_MILLISECONDS = "30000"
 #: Each of Conclave's recipes, with the recipes of other libraries that it can share a path with.
@@ -202,5 +203,6 @@ CHECKS = [
     ("elections-conclave", "every call of locks and elections beside Curator and kazoo leaves a holder",
      lambda: check_libraries(harness.Ours)),
     ("elections-apache", "those calls also leave a holder on Apache's server", lambda: check_libraries(harness.Apache)),
-    ("elections-releases", "announcements and hand-overs among the clients of all releases", check_releases),
+    ("elections-releases", "announcements and hand-overs among the clients of all releases", check_releases,
+     Trait.SLOW | Trait.ALONE),
 ]

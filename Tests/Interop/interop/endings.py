@@ -6,6 +6,7 @@ import socket
 from .ensemble import Ensemble
 from .harness import expect_equal, word
 from .jute import CREATE, create_, frame_, int_, open_session
+from .traits import Trait
 
 WORDS = 100_000
 WRITES = 5_000
@@ -36,5 +37,6 @@ def check_half_close():
 
 CHECKS = [
     ("half-close", "the writes of a client that closes its sending direction are performed and answered", check_half_close),
-    ("words-once", "each of 100,000 ruok requests to the leader gets exactly one answer", check_words_once),
+    ("words-once", "each of 100,000 ruok requests to the leader gets exactly one answer", check_words_once,
+     Trait.SLOW | Trait.ALONE),
 ]

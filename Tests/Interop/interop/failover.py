@@ -7,6 +7,7 @@ that what disturbs the machine disturbs both; pauses of the machine itself count
 import random
 
 from .ensemble import *
+from .traits import Trait, having
 
 #: How often ours, how often Apache's: it needs a second or two each time.
 KILLS = int(os.environ.get("INTEROP_LEADER_KILLS", "30"))
@@ -208,13 +209,15 @@ def check_mixed_plug():
 
 CHECKS = [
     ("failover-kill", f"SIGKILL of the leader under load {KILLS} times: quickly replaced, nothing lost, beside Apache's",
-     check_kill),
-    ("failover-term", "SIGTERM of the leader under load: handed over, beside Apache's", check_terminate),
-    ("failover-hang", "SIGSTOP of the leader under load: noticed, replaced, it follows afterwards", check_hang),
-    ("failover-plug", f"all three killed at once under load {PLUGS} times: nothing acknowledged is lost", check_plug),
+     check_kill, Trait.SLOW | Trait.ALONE),
+    ("failover-term", "SIGTERM of the leader under load: handed over, beside Apache's", check_terminate,
+     Trait.SLOW | Trait.ALONE),
+    ("failover-hang", "SIGSTOP of the leader under load: noticed, replaced, it follows afterwards", check_hang, Trait.ALONE),
+    ("failover-plug", f"all three killed at once under load {PLUGS} times: nothing acknowledged is lost", check_plug,
+     Trait.ALONE),
 ]
-LONG_CHECKS = [
+LONG_CHECKS = having(Trait.ALONE, [
     ("failover-follower", "followers end and return under load: writes go on", check_follower_kills),
     ("failover-mixed", "SIGKILL of the leader of mixed ensembles under load: nothing is lost", check_mixed_kill),
     ("failover-plug-mixed", "all servers of mixed ensembles killed at once: nothing is lost", check_mixed_plug),
-]
+])

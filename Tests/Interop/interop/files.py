@@ -13,6 +13,7 @@ from .ensemble import logged_zxids
 from .generator import COMPUTED, Generator, Request
 from .harness import *
 from .jute import *
+from .traits import Trait
 
 SETTINGS = {"maxSessionTimeout": "600000", "extendedTypesEnabled": "true", "snapCount": "500"}
 PROPERTIES = {"znode.container.checkIntervalMs": "86400000"}
@@ -294,10 +295,11 @@ def check_tools():
 
 
 CHECKS = [
-    ("files-to-apache", "our data directory, clean stop: Apache's server goes on with it, and back", check_to_apache),
+    ("files-to-apache", "our data directory, clean stop: Apache's server goes on with it, and back", check_to_apache,
+     Trait.BOTH_RELEASES),
     ("files-to-apache-killed", "the same after SIGKILL", check_to_apache_killed),
     ("files-from-apache", "Apache's data directory, clean stop: ours goes on with it, and back", check_from_apache),
-    ("files-from-apache-killed", "the same after SIGKILL", check_from_apache_killed),
+    ("files-from-apache-killed", "the same after SIGKILL", check_from_apache_killed, Trait.BOTH_RELEASES),
     ("files-expiry", "a session nobody takes up again expires at the other server", check_expiry_after),
     ("files-tools", "TxnLogToolkit and SnapshotFormatter read our files", check_tools),
 ]

@@ -419,6 +419,20 @@ class Conclave(Server):
         return [conclave_tool(), "server", configuration]
 
 
+def program(name, folder=None):
+    """Another product of the build, which lies beside the tool."""
+    path = os.path.join(folder or os.path.dirname(os.path.abspath(conclave_tool())), name)
+    expect(os.access(path, os.X_OK), f"no executable at {path}; run swift build -c release")
+    return path
+
+
+def program_before(name):
+    """A product of the release build with which a check compares this one."""
+    if not os.environ.get("INTEROP_BEFORE"):
+        raise Skipped("INTEROP_BEFORE must name the folder of another release build")
+    return program(name, os.environ["INTEROP_BEFORE"])
+
+
 def conclave_tool():
     path = os.environ.get("CONCLAVE") or os.path.join(ROOT, ".build", "release", "conclave")
     if not os.access(path, os.X_OK):

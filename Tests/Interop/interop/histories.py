@@ -6,6 +6,7 @@ import random
 from .earlier import RELEASES, Tool, built
 from .harness import Conclave, conclave_tool, expect
 from .healing import only_ours
+from .traits import Trait
 
 PATH = "/setting"
 STEPS = 60
@@ -40,4 +41,5 @@ def check_histories():
                 value = step
 
 
-CHECKS = [("earlier-histories", "the tools of three releases read and continue one history of a value", check_histories)]
+CHECKS = [("earlier-histories", "the tools of three releases read and continue one history of a value", check_histories,
+           Trait.SLOW | Trait.ALONE)]

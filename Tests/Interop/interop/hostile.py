@@ -11,6 +11,7 @@ from .generator import COMPUTED
 from .harness import *
 from .jute import *
 from .tolerated import excuse
+from .traits import Trait, having
 
 MAXIMUM_FRAME = 1_048_575
 
@@ -467,7 +468,7 @@ def check_order():
     return f"{count} orders"
 
 
-CHECKS = [
+CHECKS = having(Trait.ALONE, [
     ("hostile-order", "requests that fail at once do not overtake others", check_order),
     ("hostile-frames", "bad frames get what Apache's server gives, others go on", check_frames),
     ("hostile-poison", "what ends Apache's server does not end ours", check_poison),
@@ -475,4 +476,4 @@ CHECKS = [
     ("hostile-unread", "clients that never read cost bounded memory", check_never_reading),
     ("hostile-connections", "10,000 connections opened and dropped", check_connections),
     ("hostile-limit", "maxClientCnxns holds", check_limits),
-]
+])

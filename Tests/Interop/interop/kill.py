@@ -5,6 +5,7 @@ import threading
 
 from .harness import *
 from .jute import *
+from .traits import Trait, having
 
 ROUNDS = int(os.environ.get("INTEROP_KILLS", "50"))
 CONNECTIONS, DEPTH = 4, 64
@@ -154,5 +155,5 @@ def check_full_disk():
     return f"{sum(len(writer.created) for writer in writers) * 2} acknowledged writes"
 
 
-CHECKS = [("kill", f"SIGKILL {ROUNDS} times under pipelined writes: nothing acknowledged is lost", check_kills),
-          ("kill-disk", "a disk that takes no more: the server ends and says why, nothing is lost", check_full_disk)]
+CHECKS = having(Trait.ALONE, [("kill", f"SIGKILL {ROUNDS} times under pipelined writes: nothing acknowledged is lost", check_kills),
+          ("kill-disk", "a disk that takes no more: the server ends and says why, nothing is lost", check_full_disk)])

@@ -9,6 +9,7 @@ import threading
 
 from .harness import *
 from .jute import *
+from .traits import Trait
 
 #: Milliseconds. Those that are killed have short sessions, for their nodes stay as long; the others' are the server's longest.
 SESSION, SHORT_SESSION = 6000, 3000
@@ -311,7 +312,7 @@ def contention(server, observer):
 
 CHECKS = [
     ("locks-curator", "Curator's mutex and ours exclude each other, both orders, release and kill",
-     pairs([maker(Curator, "mutex")], conclave_lock)),
+     pairs([maker(Curator, "mutex")], conclave_lock), Trait.BOTH_RELEASES),
     ("locks-kazoo", "kazoo's lock and ours exclude each other, both orders, release and kill",
      pairs([maker(Kazoo, "curator"), maker(Kazoo, "lock")], conclave_lock)),
     ("locks-latch", "Curator's leader latch and `conclave elect` exclude each other",

@@ -11,6 +11,7 @@ from .ensemble import *
 from .kazoo_client import quiet
 from .locks import Tool
 from .mixed import elect, everyday, leader_replaced
+from .traits import Trait
 
 PAGE = os.path.join(ROOT, "docs", "operations", "Migration.md")
 SCRIPTS = "/usr/share/zookeeper/bin"
@@ -352,6 +353,6 @@ def check_releases():
 CHECKS = [
     ("migration-releases", "servers of both releases of Apache's and ours in one ensemble", check_releases),
     ("migration-restart", "the manual's way from Apache's servers to ours and back, by rolling restart, under load",
-     check_restart),
+     check_restart, Trait.BOTH_RELEASES),
     ("migration-reconfig", "the same by reconfiguration, over to new servers and on to others", check_reconfiguration),
 ]

@@ -4,6 +4,7 @@ end and return, and in the end the same tree everywhere.
 
 from .ensemble import *
 from .kazoo_client import code, quiet
+from .traits import Trait
 
 #: More than a leader keeps in memory for servers that return.
 FAR_BEHIND = 700
@@ -574,3 +575,4 @@ EVERY = all_mixes() + TAILS + [
 CHECKS = [check for check in EVERY if check[0] in SHORT_NAMES | {
     "quorum-expiry", "quorum-large-session", "quorum-observers-c", "quorum-relayed-c"}]
 LONG_CHECKS = [check for check in EVERY if check not in CHECKS]
+CHECKS = [(*check, Trait.BOTH_RELEASES) if check[0] in ("quorum-mix-acc-1", "quorum-mix-caa-1") else check for check in CHECKS]

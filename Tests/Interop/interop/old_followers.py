@@ -8,6 +8,7 @@ from .ensemble import Ensemble
 from .harness import expect, expect_equal, wait_until
 from .jute import CREATE, EXISTS, create_, open_session, path_watch_
 from .rolling import runs
+from .traits import Trait
 
 EPHEMERAL = 1
 
@@ -59,5 +60,6 @@ def check_old_follower():
 
 CHECKS = [
     ("quorum-old-follower", "Apache 3.8.0 gets a snapshot if a new leader needs it for a quorum", check_old_follower),
-    ("earlier-expiry", "no session of a follower of a745ac62 ends before its timeout", check_expiry),
+    ("earlier-expiry", "no session of a follower of a745ac62 ends before its timeout", check_expiry,
+     Trait.SLOW | Trait.ALONE),
 ]

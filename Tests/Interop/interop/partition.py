@@ -6,6 +6,7 @@ its way then arrives when the wire is mended, as after a network was down.
 
 from .ensemble import *
 from .mixed import elect
+from .traits import Trait, having
 
 #: A silent server is noticed after a second. For as long as initLimit Apache's followers wait for a leader that does not
 #: hear them, perhaps twice.
@@ -178,10 +179,10 @@ def stories(kinds, leader, names):
 
 
 ALL = list(STORIES)
-CHECKS = [
+CHECKS = having(Trait.ALONE, [
     ("partition", "servers that do not hear each other or stand still: a minority acknowledges nothing, nothing is lost",
      stories("ccc", 3, ALL)),
     ("partition-cca", "the same in an ensemble of both kinds, ours leads: cut off", stories("acc", 3, ["leader", "follower"])),
-]
-LONG_CHECKS = [(f"partition-{kinds}-{leader}", "the same in other mixes", stories(kinds, leader, ALL))
-               for kinds, leader in (("cca", 3), ("acc", 2), ("aac", 3), ("aca", 2), ("cac", 3))]
+])
+LONG_CHECKS = having(Trait.ALONE, [(f"partition-{kinds}-{leader}", "the same in other mixes", stories(kinds, leader, ALL))
+               for kinds, leader in (("cca", 3), ("acc", 2), ("aac", 3), ("aca", 2), ("cac", 3))])

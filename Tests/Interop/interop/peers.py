@@ -9,6 +9,7 @@ import socket
 import threading
 
 from .ensemble import *
+from .traits import Trait, having
 
 CURRENT, SEVERAL = -65536, -65535
 SETTINGS = {"tickTime": "400", "initLimit": "10", "syncLimit": "5"}
@@ -443,7 +444,7 @@ def check_unread():
         return watched.finish(3 * 2 * 64 + 96)
 
 
-CHECKS = [
+CHECKS = having(Trait.ALONE, [
     ("peers-election", "bad bytes on the election port: no server ends, nobody loses the leader",
      bytes_to(lambda ensemble, id_: ensemble.election_port[id_], election_inputs, 1)),
     ("peers-quorum", "bad bytes on the quorum port: no server ends, nobody loses the leader",
@@ -452,4 +453,4 @@ CHECKS = [
      check_flood),
     ("peers-fire", "the leader is killed while all of that goes on: elections end, nothing is lost", check_elections),
     ("peers-unread", "strangers that join and never read cost bounded memory", check_unread),
-]
+])

@@ -11,6 +11,7 @@ from . import harness
 from .browser import Browser
 from .harness import compiled, expect, expect_equal, expect_timely, spawn, wait_until
 from .recipe_scene import staged
+from .traits import Trait
 
 NAME = '<img src=x onerror="hit=1">&?#%'
 FOREVER = ("--", "sleep", "600")
@@ -264,5 +265,5 @@ CHECKS = [
     ("recipes-browser", "a browser clicks through every recipe's view and action", check_browser),
 ]
 LONG_CHECKS = [
-    ("recipes-million", "a queue of a million items is ordered and counted while reads go on", check_million),
+    ("recipes-million", "a queue of a million items is ordered and counted while reads go on", check_million, Trait.ALONE),
 ]

@@ -13,6 +13,7 @@ from .ensemble import PATIENCE, Ensemble
 from .harness import Apache, Ours, compiled, expect, expect_timely, wait_until
 from .keys import DIGEST_MODULE, SASL_PROVIDER, kazoo, secret_file, use_login_file
 from .locks import Speaker
+from .traits import Trait
 
 TIMEOUT = 9.0
 #: The measured times of two runs may differ by a tick, and by the delays of a busy machine.
@@ -160,5 +161,6 @@ def check_flapping():
 
 
 CHECKS = [
-    ("sasl-flapping", "Curator and kazoo trust their locks no longer than with Apache, wherever a link fails", check_flapping),
+    ("sasl-flapping", "Curator and kazoo trust their locks no longer than with Apache, wherever a link fails", check_flapping,
+     Trait.SLOW | Trait.ALONE),
 ]

@@ -26,6 +26,7 @@ from .harness import (
 )
 from .keys import PATIENCE, SASL_PROVIDER
 from .referee_cases import Answer, verdict
+from .traits import Trait
 
 SEED = int(os.environ.get("INTEROP_SEED", "1"))
 #: Of each check.
@@ -174,6 +175,6 @@ def check_logins():
 
 
 CHECKS = [
-    ("referee-stores", "generated key and trust stores admit nobody whom Apache's server refuses", check_stores),
+    ("referee-stores", "generated key and trust stores admit nobody whom Apache's server refuses", check_stores, Trait.SLOW),
     ("referee-logins", "generated login files admit nobody whom Apache's server refuses", check_logins),
 ]

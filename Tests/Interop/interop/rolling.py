@@ -7,6 +7,7 @@ from . import harness
 from .earlier import COMMIT, RELEASES, built, earlier_tool
 from .ensemble import Ensemble, Load
 from .harness import expect, expect_equal, wait_until, word
+from .traits import Trait, having
 
 
 def runs(server, program):
@@ -54,9 +55,9 @@ def check_rolling(earlier, knows_ids):
         return f"{load.verify()} acknowledged writes through 9 restarts"
 
 
-CHECKS = [
+CHECKS = having(Trait.SLOW | Trait.ALONE, [
     ("earlier-rolling", f"a rolling update from {COMMIT}, back and forth, loses no write and no session",
      lambda: check_rolling(earlier_tool(), knows_ids=False)),
     ("earlier-rolling-last", f"the same from {RELEASES[-1]}",
      lambda: check_rolling(built(RELEASES[-1], "conclave"), knows_ids=True)),
-]
+])

@@ -4,6 +4,7 @@ import shutil
 import threading
 
 from .ensemble import *
+from .traits import Trait
 
 #: What a server may grow by while its disk, or that of a learner, stands still: 64 MiB that wait, in queues and buffers that
 #: double.
@@ -100,7 +101,7 @@ def standstill(seconds):
 
 CHECKS = [
     ("peers-disk", "an observer's disk stands still for 15 s under load: bounded memory, and it catches up",
-     standstill(15)),
+     standstill(15), Trait.ALONE),
 ]
 
-LONG_CHECKS = [("peers-disk-minute", "the same for a minute", standstill(60))]
+LONG_CHECKS = [("peers-disk-minute", "the same for a minute", standstill(60), Trait.ALONE)]

@@ -5,6 +5,7 @@ import re
 import subprocess
 
 from .harness import *
+from .traits import Trait
 
 FILTERS = ("ConclaveClientTests", "RecipesTests")
 #: These tests ask for a persistent watch themselves.
@@ -48,6 +49,7 @@ def check(watch_manager="WatchManager", skipped=(), filters=FILTERS):
 
 
 CHECKS = [("client", "a test of each recipe passes against Apache's server", lambda: check(filters=marked_tests())),
-          ("client-all", "our client's and recipes' tests pass against Apache's server", check),
+          ("client-all", "our client's and recipes' tests pass against Apache's server", check,
+           Trait.SLOW | Trait.BOTH_RELEASES),
           ("client-optimized", "our recipes' tests pass against Apache's WatchManagerOptimized",
-           lambda: check("WatchManagerOptimized", NEED_PERSISTENT_WATCHES))]
+           lambda: check("WatchManagerOptimized", NEED_PERSISTENT_WATCHES), Trait.SLOW | Trait.BOTH_RELEASES)]

@@ -4,6 +4,7 @@ import resource
 import selectors
 
 from .keys import *
+from .traits import Trait
 
 
 def check_clients():
@@ -228,5 +229,6 @@ CHECKS = [
     ("tls-commands", "conclave certificates and conclave quorum --tls", check_two_commands),
 ]
 LONG_CHECKS = [
-    ("hostile-tls-rush", "10,000 clients with TLS come back at once after a restart: no session ends", check_rush),
+    ("hostile-tls-rush", "10,000 clients with TLS come back at once after a restart: no session ends", check_rush,
+     Trait.ALONE),
 ]

@@ -2,6 +2,7 @@
 
 from .harness import *
 from .jute import *
+from .traits import Trait
 
 CHILDREN = int(os.environ.get("INTEROP_CHILDREN", "1000000"))
 BATCH, DEPTH = 1_000, 8
@@ -93,4 +94,5 @@ def check_million():
 
 
 CHECKS = []
-LONG_CHECKS = [("wide", f"{CHILDREN:,} children of one node: listed, counted, watched and deleted with the tool", check_million)]
+LONG_CHECKS = [("wide", f"{CHILDREN:,} children of one node: listed, counted, watched and deleted with the tool", check_million,
+                Trait.ALONE)]

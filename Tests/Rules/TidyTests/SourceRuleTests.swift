@@ -106,10 +106,10 @@ import Testing
     @Test("No test calls sleep, outside the exempt support files")
     func noSleeping() throws {
         let sleeping = try SourcePattern(#"Task\.sleep|usleep\(|Thread\.sleep|(?<!\w\.)\bsleep\("#)
-        // TestLanes ends tests that take too long; simulated time costs none.
+        // TestLanes ends tests that take too long; simulated time costs none. The services are real programs.
         let exempt = [
             "Tests/Rules/TidyTests/", "Tests/Support/TestLanes/", "Tests/Simulation/RecipeSimulation/",
-            "Tests/Support/VirtualTime/",
+            "Tests/Support/VirtualTime/", "Tests/Interop/services/",
         ]
         for file in tree.files
         where file.path.hasPrefix("Tests/") && !exempt.contains(where: { file.path.hasPrefix($0) }) {

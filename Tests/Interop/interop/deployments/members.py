@@ -7,10 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from embedded_cases.network import domain_name
-from embedded_cases.service import HOSTS, Service
-from embedded_cases.verdict import expect, wait
-
+from ..embedded.expectations import expect, wait
+from ..embedded.network import domain_name
+from ..embedded.service import HOSTS, Service
 from .rollout import FIVE, Rollout, entries, stored_ids
 
 

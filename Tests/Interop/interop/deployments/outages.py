@@ -9,10 +9,10 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from embedded_cases.dedicated import SERVERS, running_server
-from embedded_cases.network import domain_name, run
-from embedded_cases.service import HOSTS, SESSION_SECONDS, Service
-from embedded_cases.verdict import expect, wait
+from ..embedded.dedicated import SERVERS, running_server
+from ..embedded.expectations import expect, wait
+from ..embedded.network import domain_name, run
+from ..embedded.service import HOSTS, SESSION_SECONDS, Service
 
 #: The address of the bridge between the hosts, which is in the case's own namespace.
 BRIDGE = "10.78.0.254"
@@ -143,7 +143,10 @@ def searched_names(service: Service) -> None:
     use_name_server(service)
     with (service.network.folder / "resolv.conf").open("a") as settings:
         settings.write(f"search {ClusterDNS.ZONE}\noptions ndots:5 timeout:1 attempts:1\n")
-    (service.network.folder / "hosts").write_text("127.0.0.1 localhost\n")
+    # The tool runs beside the name server, and reaches it through the loopback interface.
+    run("ip", "link", "set", "lo", "up")
+    for host in HOSTS:
+        service.network.add(host, resolves=False)
     names = ClusterDNS(service)
     service.start(*HOSTS)
     service.leader()
@@ -158,9 +161,12 @@ def searched_names(service: Service) -> None:
     service.leader()
     expect(is_dialled(service, gone), "a member dials the last known address")
 
-    del names.addresses[f"{domain_name(gone)}.{ClusterDNS.ZONE}"]
+    name = f"{domain_name(gone)}.{ClusterDNS.ZONE}"
+    address = names.addresses.pop(name)
     names.unanswered = None
     wait(lambda: not is_dialled(service, gone), "no member dials the address of a name that is denied", 120)
+    names.addresses[name] = address
+    service.start(gone)
     service.check_history()
 
 

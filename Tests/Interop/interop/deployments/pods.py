@@ -4,10 +4,9 @@ import json
 import time
 from typing import Any
 
-from embedded_cases.network import run
-from embedded_cases.service import HOSTS, Service
-from embedded_cases.verdict import expect, wait
-
+from ..embedded.expectations import expect, wait
+from ..embedded.network import run
+from ..embedded.service import HOSTS, Service
 from ..kube_control_plane import CORE, ControlPlane
 from ..kube_kubelet import STALE
 from .rollout import FIVE, Rollout, entries, stored_ids

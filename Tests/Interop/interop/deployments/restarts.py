@@ -5,10 +5,9 @@ import random
 import time
 from contextlib import suppress
 
-from embedded_cases.network import run
-from embedded_cases.service import HOSTS, Service, connect_string, others
-from embedded_cases.verdict import expect, wait
-
+from ..embedded.expectations import expect, wait
+from ..embedded.network import run
+from ..embedded.service import HOSTS, Service, connect_string, others
 from ..slow_disk import held_disk
 
 #: The least and the greatest delay of a sync on the slow disk, in microseconds.

@@ -4,10 +4,9 @@ import shutil
 import time
 from collections.abc import Sequence
 
-from embedded_cases.procedures import install_restored
-from embedded_cases.service import HOSTS, Service
-from embedded_cases.verdict import expect, wait
-
+from ..embedded.expectations import expect, wait
+from ..embedded.procedures import install_restored
+from ..embedded.service import HOSTS, Service
 from .rollout import FIVE, ROUNDS_SECONDS, Rollout, entries
 
 

@@ -5,9 +5,9 @@ import time
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
 
-from embedded_cases.network import domain_name
-from embedded_cases.service import HOSTS, Service
-from embedded_cases.verdict import expect, wait
+from ..embedded.expectations import expect, wait
+from ..embedded.network import domain_name
+from ..embedded.service import HOSTS, Service
 
 FIVE = (*HOSTS, "shop-3", "shop-4")
 #: A server asks the others once a second, and reports what has held up a change for a whole round.

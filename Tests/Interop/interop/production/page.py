@@ -13,6 +13,7 @@ from .. import harness
 from ..harness import Skipped, expect, expect_equal, spawn, temporary_folder, wait_until
 from ..prometheus import Prometheus, debian_program
 from ..releases import ROOT
+from ..traits import Trait
 from .machines import IDS, Server, become_admin_machine, host, run
 
 #: Each port, with its name in the audit log and a first message that it would accept.
@@ -170,7 +171,8 @@ def check_page() -> None:
     expect(process.returncode == 0, output)
 
 
-CHECKS = [("production", "the production page as printed: strangers are refused, and emptied servers do not serve", check_page)]
+CHECKS = [("production", "the production page as printed: strangers are refused, and emptied servers do not serve", check_page,
+           Trait.SLOW)]
 
 if __name__ == "__main__":
     follow_page(sys.argv[1])

@@ -5,6 +5,7 @@ import shutil
 from ..ensemble import PATIENCE, ConclaveMember, Ensemble
 from ..harness import Conclave, expect, expect_equal, wait_until
 from ..healing import only_ours
+from ..traits import Trait, having
 from .other_servers import as_apache
 from .steps import create, draw_token, has_node, lose_volumes, recover, tool
 
@@ -79,9 +80,9 @@ def check_emptied():
         expect(draw_token(ensemble[1]) > token, "a token has fallen")
 
 
-CHECKS = [
+CHECKS = having(Trait.SLOW | Trait.BOTH_RELEASES, [
     ("apache-data-trial", "a server that was tried alone stays out of Apache's ensemble until it gives up its data",
      check_trial),
     ("apache-data-emptied", "an Apache member keeps the only copy beside two emptied members, and tokens rise",
      check_emptied),
-]
+])

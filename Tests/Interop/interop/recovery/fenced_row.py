@@ -22,6 +22,7 @@ from ..harness import (
 )
 from ..healing import only_ours, spoil
 from ..metric_scenes import prefix
+from ..traits import Trait
 from .steps import (
     IDS,
     OTHERS,
@@ -195,5 +196,5 @@ def check_fenced_row():
 
 CHECKS = [
     ("recovery-fenced-row", "a fenced row in PostgreSQL accepts the next holder after each kind of recovery",
-     check_fenced_row),
+     check_fenced_row, Trait.SLOW),
 ]

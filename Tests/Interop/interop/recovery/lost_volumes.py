@@ -5,6 +5,7 @@ import time
 
 from ..ensemble import PATIENCE, logged_zxids
 from ..harness import expect, expect_timely, wait_until
+from ..traits import Trait
 from .steps import (
     OTHERS,
     SURVIVOR,
@@ -96,6 +97,7 @@ def check_newer_member():
 CHECKS = [
     ("recovery", "after two lost volumes, one command brings back the survivor's data with higher numbers", check_once),
     ("recovery-volumes", f"the same within {LIMIT_SECONDS} s, in both orders, with and without db.autocreate",
-     check_every_order),
-    ("recovery-newer-member", "a member with newer writes refuses to follow, and its advice keeps them", check_newer_member),
+     check_every_order, Trait.SLOW | Trait.ALONE),
+    ("recovery-newer-member", "a member with newer writes refuses to follow, and its advice keeps them", check_newer_member,
+     Trait.SLOW),
 ]

@@ -7,6 +7,7 @@ from ..ensemble import ApacheMember, Load
 from ..harness import Conclave, conclave_tool, expect, expect_equal
 from ..healing import only_ours
 from ..rolling import histories, roll, runs
+from ..traits import Trait
 from .steps import (
     OTHERS,
     SURVIVOR,
@@ -120,13 +121,13 @@ def check_apache_opens_standalone():
 
 CHECKS = [
     ("recovery-earlier-rolling", f"a new and a recovered history lose nothing on the way to {EARLIER} and back",
-     check_rolling),
+     check_rolling, Trait.SLOW | Trait.ALONE),
     ("recovery-earlier-joins", f"emptied members of {EARLIER} join a recovered ensemble, and lead it",
-     lambda: check_joining(as_earlier)),
+     lambda: check_joining(as_earlier), Trait.SLOW | Trait.ALONE),
     ("recovery-apache-joins", "emptied members of Apache's join a recovered ensemble, and lead it",
-     lambda: check_joining(as_apache)),
+     lambda: check_joining(as_apache), Trait.SLOW | Trait.BOTH_RELEASES),
     ("recovery-apache-members", "Apache's servers open members' directories that begin in a high epoch",
-     check_apache_opens_members),
+     check_apache_opens_members, Trait.SLOW | Trait.BOTH_RELEASES),
     ("recovery-apache-standalone", "Apache's server opens a new and a recovered standalone directory",
-     check_apache_opens_standalone),
+     check_apache_opens_standalone, Trait.SLOW | Trait.BOTH_RELEASES),
 ]

@@ -1,1 +1,0 @@
-"""The cases of `Benchmarks/embedded`, and the service, network and checks that they share."""

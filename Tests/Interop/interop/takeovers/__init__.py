@@ -1,0 +1,1 @@
+"""How soon a lock or a leadership passes on after a signal or an outage."""

@@ -43,8 +43,10 @@ final class QueueLine {
     private var head: Hold?
 
     /// Counts a call among its session's waiters. The call must ``leave()`` in the end.
-    init(at path: String, of queue: some QueuePart) {
-        contenders = Contenders(queue.client, at: path, identity: queue.settings.identity, acl: queue.settings.acl)
+    ///
+    /// - Parameter note: the data of the call's node.
+    init(at path: String, of queue: some QueuePart, note: String) {
+        contenders = Contenders(queue.client, at: path, identity: note, acl: queue.settings.acl)
         (attempt, table, key) = (queue.makeAttempt(), queue.client.locals[Table.self], NodeName(path))
         let (waker, runtime) = (attempt.waker, queue.client.runtime)
         number = table.lines.withLock { [key, table] lines in
@@ -83,6 +85,18 @@ final class QueueLine {
         if let value = try polled.get() { return value }
         _ = try turn?.get()
         return nil
+    }
+
+    /// Returns the note of the line's head, or no bytes if there is none that this client may read.
+    func headsNote() async throws(ZooKeeperError) -> [UInt8] {
+        try await attempt.repeating { [client = attempt.client] () async throws(ZooKeeperError) in
+            guard
+                let first = try await client.childrenIfPresent(of: contenders.path).compactMap(ContenderName.init)
+                    .min(),
+                case .data(let node) = try await client.read([.data(contenders.node(first.text))])[0]
+            else { return [] }
+            return node.bytes
+        }
     }
 
     /// Lets the next call in the line become its head. This call goes to the end if it waits again.

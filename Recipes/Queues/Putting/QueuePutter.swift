@@ -101,14 +101,19 @@ final class QueuePutter: QueuePart {
     ) async throws(ZooKeeperError) -> Bool {
         if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
         guard waits else { return false }
-        let line = QueueLine(at: nodes.putters, of: self)
+        let line = QueueLine(at: nodes.putters, of: self, note: Self.needPrefix + "\(creates.count)")
         defer { line.leave() }
-        func tryAgain() async throws(ZooKeeperError) -> Bool? {
-            try await putIfRoom(creates, waitsForPuts: true, expiry) ? true : nil
+        func poll() async throws(ZooKeeperError) -> Bool? {
+            let (queue, pins) = try await statWithRetry()
+            let room = (settings.limit ?? .max) - max(0, Int(queue?.numChildren ?? 0) - pins)
+            // A batch at the head must be able to collect its places. Once they are free, a living head takes them.
+            guard room >= creates.count, room >= min(Self.need(in: try await line.headsNote()), settings.limit ?? .max)
+            else { return nil }
+            return try await putIfRoom(creates, waitsForPuts: true, expiry) ? true : nil
         }
-        while try await line.waitForHead(orUntil: tryAgain) == nil {
+        while try await line.waitForHead(orUntil: poll) == nil {
             try await waitForRoom(for: creates.count)
-            if try await tryAgain() != nil { break }
+            if try await putIfRoom(creates, waitsForPuts: true, expiry) { break }
         }
         return true
     }
@@ -181,6 +186,15 @@ final class QueuePutter: QueuePart {
     }
 
     // MARK: - Waiting for room
+
+    /// A producer's node in the line says for how many places it waits, as in `places=5`.
+    private static var needPrefix: String { "places=" }
+
+    /// Version 0.2.0 does not say what it waits for.
+    private static func need(in note: [UInt8]) -> Int {
+        guard note.starts(with: needPrefix.utf8) else { return 1 }
+        return Int(String(decoding: note.dropFirst(needPrefix.utf8.count), as: UTF8.self)) ?? 1
+    }
 
     /// Waits until the queue has room for `count` items.
     private func waitForRoom(for count: Int) async throws(ZooKeeperError) {

@@ -15,7 +15,7 @@ struct QueueWaiter: QueuePart {
     ) async throws(ZooKeeperError) -> Value? {
         if let got = try await getNow(nil) { return got }
         guard waits else { return nil }
-        let line = QueueLine(at: nodes.takers, of: self)
+        let line = QueueLine(at: nodes.takers, of: self, note: settings.identity)
         defer { line.leave() }
         while true {
             let found = try await line.waitForHead { () throws(ZooKeeperError) in

@@ -96,6 +96,28 @@ struct DeadWaiterTests {
         }
     }
 
+    @Test("Producers that poll leave a living batch at the head the places that it collects")
+    func batchAtHead() async throws {
+        try await Live.run { live in
+            let (client, other, path) = (try await live.connect(), try await live.connect(), live.path + "/jobs")
+            let (putters, queue) = (
+                QueueNodes(items: path).putters, DistributedQueue<String>(other, at: path, limit: 4)
+            )
+            try await queue.put(contentsOf: Array(repeating: "old", count: 4))
+            let batch = startTask { try await queue.put(contentsOf: ["a", "b", "c"]) }
+            try await Live.waitUntil(1, contendAt: putters, with: other)
+            let single = startTask { try await DistributedQueue<String>(client, at: path, limit: 4).put("single") }
+            try await Live.waitUntil(2, contendAt: putters, with: other)
+            for _ in 0..<2 {
+                _ = try await queue.take()
+                try await client.runtime.sleep(for: .milliseconds(1_500))
+            }
+            #expect(try await queue.count() == 2)
+            for _ in 0..<2 { _ = try await queue.take() }
+            for put in [batch, single] { try await put.value }
+        }
+    }
+
     @Test("When the call that polls for its session gives up, the session's next call polls")
     func successor() async throws {
         try await Live.run { live in

@@ -26,8 +26,8 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
     let turnMilliseconds: Int64
     /// How often a request comes with another that has a tenth of the timeout. Most of those fail, and none is judged.
     let hastyPerMille: Int64
-    /// If the batch job's turns outlast the timeout, they end at the multiples of this time. All requests then have the
-    /// same timeout, and only those are judged that arrive late enough in a turn.
+    /// If the batch job's turns outlast the timeout, they end at the multiples of this time. No request then has a
+    /// longer timeout, and only those are judged that arrive late enough in a turn.
     let slowTurnMilliseconds: Int64?
 
     /// Any 16 consecutive seeds cover every recipe with every disturbance.
@@ -35,13 +35,14 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
         var random = SeededRandom(seed: seed ^ 0x6C6F_6164)
         self.seed = seed
         (recipe, disturbance) = (Recipe.allCases[Int(seed % 4)], Disturbance.allCases[Int(seed / 4 % 4)])
-        handlers = Int(random.between(1...3))
-        gapMilliseconds = Int64(handlers) * random.between(15...30)
+        let (count, gap) = (Int(random.between(1...3)), random.between(15...30))
         timeoutMilliseconds = random.between(400...1_200)
         turnMilliseconds = timeoutMilliseconds * random.between(20...85) / 100
-        let hasty = random.chance(perMille: 500) ? 0 : random.between(100...1_000)
+        hastyPerMille = random.chance(perMille: 500) ? 0 : random.between(100...1_000)
         let isSlow = random.chance(perMille: 250) && recipe != .queue
-        hastyPerMille = isSlow ? 0 : hasty
+        // A client cannot recognise a slow holder from behind another client's more patient calls; see RecipeCosts.md.
+        handlers = isSlow ? 1 : count
+        gapMilliseconds = Int64(handlers) * gap
         slowTurnMilliseconds = isSlow ? timeoutMilliseconds * random.between(120...200) / 100 : nil
     }
 

@@ -86,7 +86,7 @@ spec:
                     app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: conclave:0.2.0
+          image: conclave:0.3.0
           env:
             # conclave-0 is server 1.
             - {name: CONCLAVE_MY_ID, value: ordinal}

@@ -29,7 +29,7 @@ VIRTUAL_TESTS = "--filter '^(RecipesTests|RecipeCallTests|ConclaveClientTests)'"
 SWIFT_BUILD = ("CONCLAVE_WHOLE_MODULE_TESTS=0 .ci/fast-malloc "
                "swift {} --build-system swiftbuild --scratch-path .build/swift-build")
 PLANTED_SERVICE = "CONCLAVE_TEST_EFFORT=full swift test --skip-build --filter PlantedServiceBugTests"
-INSTALL_SQLITE = "test -e /usr/include/sqlite3.h || { apt-get -qq update && apt-get -qq install libsqlite3-dev; }"
+INTEGRATIONS = "--package-path Tests/Compatibility/Integrations --scratch-path .build"
 SIMULATE = ".build/release/simulate"
 #: The options of each sweep, and its number of seeds for each profile of faults.
 SWEEPS = {
@@ -58,16 +58,6 @@ SWEEPS = {
 SWEEP_PARTS = 5
 # `sync` writes out what the builds have left in the page cache, because the servers' own syncs would wait behind it.
 INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
-
-
-def nested_package_tests(path: str) -> str:
-    """Tests a package in this package's build folder, where the modules that it needs are already compiled.
-
-    SwiftPM would take the other package's build plan for its own, so none may be left, before or after.
-    """
-    return (f"trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; "
-            f"swift test --package-path {path} --scratch-path .build")
-
 
 STAGES = [
     Stage("scripts", "quick", "the linters of Python, shell, the workflow and the console, and the tests of this runner", [
@@ -137,10 +127,13 @@ STAGES = [
         f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
     ], needs=["build", "release"], limit_minutes=45),
 
-    Stage("integrations", "deep", "a service that uses swift-log, swift-service-lifecycle and other packages", [
-        INSTALL_SQLITE,
-        nested_package_tests("Tests/Compatibility/Integrations"),
-    ], needs=["build"], limit_minutes=10),
+    Stage("integrations", "deep", "services that use Hummingbird, swift-log, swift-service-lifecycle and other packages", [
+        "test -e /usr/include/sqlite3.h || { apt-get -qq update && apt-get -qq install libsqlite3-dev; }",
+        # The package shares this one's build folder, where the modules that it needs are already compiled. SwiftPM
+        # would take the other package's build plan for its own, so none may be left, before or after.
+        ("trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; export CONCLAVE_HUMMINGBIRD=1; "
+         f".ci/fast-malloc swift build --build-tests {INTEGRATIONS}; swift test --skip-build {INTEGRATIONS}"),
+    ], needs=["build"]),
     Stage("service-bugs", "deep", "a user's test finds the bugs planted in a service, and accepts the correct service", [
         f"{PLANTED_SERVICE}/rates",
         f"{PLANTED_SERVICE}/correct",
@@ -164,11 +157,6 @@ STAGES = [
         # Without root, the checks would be skipped, which fails a run in which none has passed.
         f"{INTEROP} Tests/Interop/run --verbose embedded",
     ], needs=["release"]),
-    Stage("hummingbird", "deep", "two versions of a Hummingbird service share locks and settings, tested over HTTP", [
-        INSTALL_SQLITE,
-        "export CONCLAVE_HUMMINGBIRD=1; "
-        + nested_package_tests("Tests/Compatibility/Integrations") + " --filter BankTests",
-    ], needs=["build"], limit_minutes=30),
     Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
         f"{INTEROP} Tests/Interop/run overload many-readers new-keys",
     ], needs=["release"]),

@@ -148,9 +148,10 @@ extension SharedConfiguration {
         func readable(_ path: String) async throws(ZooKeeperError) -> NodeData? {
             if case .data(let node) = try await client.read([.data(path)])[0] { node } else { nil }
         }
-        func record(_ bytes: [UInt8], as version: Int32, after step: WriteOperation) async throws(ZooKeeperError)
-            -> OperationResult?
-        {
+        // Swift 6.2 would otherwise make a local function concurrent, and refuse to share `attempt` with it.
+        nonisolated(nonsending) func record(
+            _ bytes: [UInt8], as version: Int32, after step: WriteOperation
+        ) async throws(ZooKeeperError) -> OperationResult? {
             let write = RevisionWrite(
                 bytes, as: version, of: path, after: step, entries: entries, limit: limit, acl: acl)
             let result = try await client.transaction(write.operations).first

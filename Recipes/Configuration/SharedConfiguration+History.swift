@@ -51,18 +51,33 @@ extension SharedConfiguration {
     /// - Parameters:
     ///   - version: the version of the revision to restore.
     ///   - expectation: the state that the node must currently be in.
-    /// - Throws: `noNode` if the history does not have that revision, or the errors of ``publish(_:expecting:)``.
-    /// - Cost: one request more than publishing.
+    /// - Throws: `noNode` if the history does not have that revision, `noAuth` if a client that may not change the value
+    ///   may change the history, or the errors of ``publish(_:expecting:)``.
+    /// - Cost: one round trip more than publishing.
     @discardableResult
     public func rollBack(
         to version: Int32, expecting expectation: Expectation = .anything
     ) async throws -> ConfigurationRevision<Value> {
-        let entry = RevisionWrite.entry(version, of: path)
-        let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: entry) }
-        guard let node else {
+        let bytes = try await sessions.ask { client throws(ZooKeeperError) in try await restorable(version, client) }
+        return try await publish(try value(of: bytes), as: bytes, expecting: expectation)
+    }
+
+    private func restorable(_ version: Int32, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [UInt8] {
+        let (history, entry) = (RevisionWrite.history(of: path), RevisionWrite.entry(version, of: path))
+        var pipeline = Pipeline(client)
+        let (access, folder, own) = (pipeline.acl(of: path), pipeline.acl(of: history), pipeline.acl(of: entry))
+        let stored = pipeline.data(at: entry)
+        await pipeline.send()
+        guard let node = try await stored.valueIfPresent() else {
             throw ZooKeeperError(.noNode, path: entry, message: "the history has no version \(version)")
         }
-        return try await publish(try value(of: node.bytes), as: node.bytes, expecting: expectation)
+        // A client may be allowed to write a node that it may not read. A lost connection has failed the last reply too.
+        guard let acl = try? await access.value() else { return node.bytes }
+        let others = try await folder.value() + own.value()
+        if let objection = ConfigurationHistory.objection(toRestoringFrom: others, into: acl) {
+            throw ZooKeeperError(.noAuth, path: history, message: objection)
+        }
+        return node.bytes
     }
 
     // MARK: - Publishing

@@ -34,6 +34,30 @@ package enum ConfigurationHistory {
         return Array(old.dropLast(limit - 1).prefix(deletionLimit))
     }
 
+    /// Returns why an entry must not be restored, or `nil` if it may be.
+    ///
+    /// ACLs are not inherited, so a client that has lost its access to the value can still replace entries.
+    ///
+    /// - Parameter history: the ACLs of the node `history` and of the entry.
+    package static func objection(toRestoringFrom history: [ACL], into value: [ACL]) -> String? {
+        func writers(_ acl: [ACL]) -> [Identity] { acl.filter { !$0.permissions.isSubset(of: .read) }.map(\.identity) }
+        // The servers show `user:x` instead of `user:hash` to a client that may not administer the node.
+        func hidden(_ identity: Identity) -> Identity {
+            guard identity.scheme == "digest" else { return identity }
+            return Identity(scheme: "digest", id: identity.id.prefix { $0 != ":" } + ":x")
+        }
+        let allowed = Set(writers(value))
+        let masked = Set(allowed.map(hidden))
+        guard !value.grantsChangesToEverybody,
+            let stranger = writers(history).first(where: {
+                !allowed.contains($0) && !allowed.contains(hidden($0)) && !masked.contains($0)
+            })
+        else { return nil }
+        return
+            "\(stranger.scheme):\(hidden(stranger).id) may change the history but not the value; check the entry, and "
+            + "then give the history the value's ACL with 'conclave acl set --recursive'"
+    }
+
     /// Returns whether a node `history` that stores no limit is a history, so that the tool and the console continue it.
     ///
     /// Its children could also be an application's sequential nodes. A revision could then take the next sequence

@@ -78,14 +78,18 @@ enum RecipeWrites {
     }
 
     static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {
-        guard let path = root.path, let stat = root.stat,
-            let entry = root[ConfigurationChild.history]?.child(VersionName(version).text.utf8),
-            let size = entry.stat?.dataLength
+        guard let path = root.path, let stat = root.stat, let history = root[ConfigurationChild.history],
+            let entry = history.child(VersionName(version).text.utf8), let size = entry.stat?.dataLength
         else { throw HTTPError(404, "the history has no version \(version) that you may read") }
+        let tree = root.view.tree
+        let others = tree.acl(of: history.index) + tree.acl(of: entry.index)
+        if let objection = ConfigurationHistory.objection(toRestoringFrom: others, into: tree.acl(of: root.index)) {
+            throw HTTPError(409, objection)
+        }
         guard size <= HTTPLimits.data.value else {
             throw HTTPError(413, "the value is too large for the console; use 'conclave config rollback'")
         }
-        return try setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: root.view.tree)
+        return try setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: tree)
     }
 
     // MARK: Dead letters

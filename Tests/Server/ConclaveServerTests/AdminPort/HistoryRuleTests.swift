@@ -98,4 +98,53 @@ struct HistoryRuleTests {
             for client in [owner, service] { await client.close() }
         }
     }
+
+    @Test(
+        "No entry is restored while a former writer of the value can still replace it",
+        arguments: ["/c/history", "/c/history/0000000000"])
+    func formerWriter(forgotten: String) async throws {
+        try await WatchedServer.run { admin in
+            func connect(_ user: String) async throws -> (ZooKeeperClient, Identity) {
+                let options = ZooKeeperClient.Options(
+                    sessionTimeout: .seconds(30), credentials: [.digest(user: user, password: "secret")])
+                let client = try await ZooKeeperClient.connect(to: admin.server.connectString, options: options)
+                try await client.create("/" + user, [], acl: .creatorOnly)
+                return (client, try await client.acl(of: "/" + user).acl[0].identity)
+            }
+            let ((owner, first), (service, second)) = (try await connect("anna"), try await connect("service"))
+            let (former, third) = try await connect("former")
+            let kept = [ACL(.all, for: first), ACL([.read, .write], for: second)]
+            func setting(_ client: ZooKeeperClient) -> SharedConfiguration<[UInt8]> {
+                SharedConfiguration(client, at: "/c", options: .init(historyLimit: 9))
+            }
+            func consoleStatus() throws -> Int {
+                try admin.ask("/console/rollback?path=/c&to=0", as: WatchedServer.anna, body: []).status
+            }
+            try await owner.create("/c", [0], acl: kept + [ACL([.read, .write], for: third)])
+            try await setting(owner).publish([1])
+            for path in ["/c", "/c/history", "/c/history/0000000000"] where path != forgotten {
+                try await owner.setACL(of: path, to: kept)
+            }
+            if forgotten == "/c/history" {
+                try await former.delete("/c/history/0000000000")
+                try await former.create("/c/history/0000000000", [66], acl: kept)
+            } else {
+                try await former.setData(at: forgotten, to: [66])
+            }
+            for client in [owner, service] {
+                let error = await #expect(throws: ZooKeeperError.self) { try await setting(client).rollBack(to: 0) }
+                #expect(error?.code == .noAuth && error?.message.hasPrefix("digest:former:x may change") == true)
+            }
+            #expect(try consoleStatus() == 409)
+            #expect(try await owner.data(at: "/c").bytes == [1])
+
+            try await owner.setData(at: "/c/history/0000000000", to: [0])
+            for path in ["/c/history", "/c/history/0000000000"] {
+                try await owner.setACL(of: path, to: [ACL(.all, for: first), ACL(.all, for: second)])
+            }
+            #expect(try consoleStatus() == 200)
+            for client in [owner, service] { #expect(try await setting(client).rollBack(to: 0).value == [0]) }
+            for client in [owner, service, former] { await client.close() }
+        }
+    }
 }

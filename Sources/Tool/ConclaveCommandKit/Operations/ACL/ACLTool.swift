@@ -35,7 +35,10 @@ package enum ACLTool: ToolCommand {
         let list = arguments.action == "set" ? try ACLText.parse(argument: arguments.positional[2]) : nil
         return try await ConnectionOptions.withClient(arguments, context) { client in
             if let list, !arguments.has(recursive) {
-                _ = try await client.setACL(of: root, to: list)
+                if try await client.setACL(of: root, to: list).numChildren > 0 {
+                    context.console.errorLine(
+                        "the nodes below \(root.visible()) keep their ACLs; --recursive sets them too")
+                }
                 return ExitCode.success
             }
             var walk = Walk(client: client, root: root, console: context.console)

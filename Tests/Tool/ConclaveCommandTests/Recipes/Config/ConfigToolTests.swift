@@ -49,6 +49,20 @@ struct ConfigToolTests {
         }
     }
 
+    @Test("`acl set` says that a value's history keeps its ACL")
+    func historyKeepsACL() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            _ = await tool.run("config", "set", "/c", "a")
+            #expect(
+                await tool.run("acl", "set", "/c", "world:anyone:cdrwa") == .init(status: 0, output: "", errors: ""))
+            _ = await tool.run("config", "set", "/c", "b", "--history", "3")
+            let errors = "the nodes below /c keep their ACLs; --recursive sets them too\n"
+            #expect(
+                await tool.run("acl", "set", "/c", "world:anyone:r") == .init(status: 0, output: "", errors: errors))
+        }
+    }
+
     @Test("`config get` and `queue take` print a binary value unchanged, without adding a newline")
     func values() async throws {
         try await withServer { server in

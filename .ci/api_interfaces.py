@@ -1,8 +1,8 @@
 """Compares the interfaces that the compiler prints for two versions of the public modules.
 
 The API digester misses `@Sendable`, isolation and error types, which an interface spells out. Each released declaration
-must therefore still stand in today's interface. It may only have gained parameters with defaults, and may ask less of a
-closure that it takes.
+must therefore still stand in today's interface. It may only have gained parameters with defaults or
+`@discardableResult`, and may ask less of a closure that it takes.
 """
 import re
 from collections.abc import Iterator
@@ -10,11 +10,14 @@ from typing import NamedTuple
 
 #: What the compiler prints although no caller depends on it.
 NOISE = re.compile(r"@(?:available\(\*, deprecated.*?\"\)|available\(\*, deprecated\)|_semantics\(.*?\)|inline\(\w+\)|"
-                   r"discardableResult|inlinable|frozen|_disfavoredOverload|_has\w+|_originallyDefinedIn\(.*?\)) ?|\b(?:final|convenience) ")
+                   r"inlinable|frozen|_disfavoredOverload|_has\w+|_originallyDefinedIn\(.*?\)) ?|\b(?:final|convenience) ")
 HIDDEN = re.compile(r"^(?:[@\w()]+ )*?(?:private|fileprivate|internal|package) |__derived|__Async|@usableFromInline")
 TYPE = re.compile(r"\b(struct|class|enum|actor|protocol|extension) ([\w.]+)")
 MEMBER = re.compile(r"\b(?:(?:func|var|let|case|typealias|associatedtype) ([^\s(<:]+|[<>=]+)|(init|subscript)\b)")
 ACCESSOR = re.compile(r"^(?:(?:non)?mutating |nonisolated\(nonsending\) |@\w+ )*(?:get|set)\b")
+#: These attributes stand on lines of their own, and belong to the next declaration.
+ATTRIBUTE = re.compile(r"^@(?:available\(.*\)|discardableResult)$")
+DISCARDABLE = "@discardableResult "
 
 #: What a function asks of a closure that it takes. The same words deeper in a type are promises to the caller.
 DEMANDS = re.compile(r"^(\w+: \(?(?:nonisolated\(nonsending\) )?)(?:@escaping )?(?:@Sendable )?")
@@ -39,7 +42,8 @@ class Declaration(NamedTuple):
                 wanted.pop(0)
             elif not parameter.endswith(" ="):
                 return False
-        return not wanted and (self.name, self.frame) == (released.name, released.frame)
+        frames = (self.frame, self.frame.replace(DISCARDABLE, ""))
+        return not wanted and self.name == released.name and released.frame in frames
 
 
 def split_parameters(text: str) -> tuple[list[str], str]:
@@ -60,15 +64,22 @@ def split_parameters(text: str) -> tuple[list[str], str]:
 def declarations(interface: str) -> Iterator[Declaration]:
     #: For each level of indentation, the name and the conditions of what is open there. None hides what it contains.
     scopes: list[tuple[str, str] | None] = [("", "")]
+    attributes = ""
     for line in interface.splitlines():
         text, depth = NOISE.sub("", line.strip()), (len(line) - len(line.lstrip())) // 2
         if not text or text.startswith(("#", "//", "}")) or depth >= len(scopes):
             continue
+        if ATTRIBUTE.match(text):
+            attributes += f"{text} "
+            continue
+        marks, attributes = attributes, ""
         del scopes[depth + 1:]
         scope, kind, member = scopes[depth], TYPE.search(text), MEMBER.search(text)
         text = text.partition(" {")[0] if not member or "(" not in text else text.removesuffix(" {")
         if scope is None or HIDDEN.search(text):
             scopes.append(None)
+        elif text.startswith("@_exported "):
+            yield Declaration(text.split()[-1], text)
         elif ACCESSOR.match(text):
             # The digester reports a missing accessor.
             if text not in ("get", "set"):
@@ -77,9 +88,9 @@ def declarations(interface: str) -> Iterator[Declaration]:
             name = kind[2].partition(".")[2] if kind[1] == "extension" else f"{scope[0]}.{kind[2]}".lstrip(".")
             head, where, conditions = text.partition(" where ")
             head, _, conformances = head.partition(" : ")
-            scopes.append((name, f" [where {conditions}]" if where and kind[1] == "extension" else ""))
+            scopes.append((name, f" [{marks}{where.lstrip()}{conditions}]" if (marks or where) and kind[1] == "extension" else ""))
             if kind[1] != "extension":
-                yield Declaration(name, head + where + conditions)
+                yield Declaration(name, marks + head + where + conditions)
             for conformance in conformances.split(", ") if conformances else []:
                 yield Declaration(name, f"is {conformance.removeprefix('@unchecked ')}{scopes[-1] and scopes[-1][1]}")
         elif member:
@@ -88,7 +99,7 @@ def declarations(interface: str) -> Iterator[Declaration]:
             parameters, rest = split_parameters(text[opening.end():]) if opening else ([], "")
             frame = text[:opening.end()] + "…)" + rest if opening else text
             frame = frame.partition(" {")[0] if "typealias" in frame else re.split(r" \{| = ", frame)[0]
-            yield Declaration(name, frame + scope[1], tuple(parameters))
+            yield Declaration(name, marks + frame + scope[1], tuple(parameters))
             # Only a property or a subscript has accessors. Everything else that is indented is a body.
             scopes.append((name, "") if member[0].startswith(("var", "subscript")) and "@inlinable" not in line else None)
 
@@ -98,4 +109,5 @@ def differences(released: str, current: str, is_latest: bool) -> list[str]:
     old, new = list(declarations(released)), list(declarations(current))
     found = [f"{each} is gone" for each in old if not any(other.serves(each) for other in new if other.name == each.name)]
     called = {each.name for each in old if "(…)" in each.frame} if is_latest else set()
-    return found + [f"{each} is a new overload" for each in new if each.name in called and each not in old]
+    return found + [f"{each} is a new overload" for each in new if each.name in called and each not in old
+                    and each._replace(frame=each.frame.replace(DISCARDABLE, "")) not in old]

@@ -93,6 +93,8 @@ extension RecipeMeasurement {
             for try await grant in group { grants.append(grant) }
             return grants
         }
+        // A lock that is held for 20 ms costs one more request. Without this pause, only large rounds would pay for it.
+        try await Task.sleep(for: .milliseconds(100))
         await withDiscardingTaskGroup { group in
             for grant in grants { group.addTask { await grant.release() } }
         }

@@ -111,6 +111,8 @@ STAGES = [
         # In this run, a claim is granted in the step in which its client closes the session.
         (f"{SIMULATE} --replay 669 --profile crashes --services --plain-locks --lines 1 "
          "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),
+        # In this run, a session expires in the batch that creates its member's node.
+        f"{SIMULATE} --replay 270103415934 --profile clocks --recipes all --lines 1",
         # In this run, a newcomer without data has the id under which a newcomer of another rollout follows.
         f"{SIMULATE} --replay 6086 --profile everything --rollouts --lines 1",
         f"{SIMULATE} --operator --enumerate 2",

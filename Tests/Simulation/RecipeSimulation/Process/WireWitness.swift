@@ -40,6 +40,7 @@ struct WireWitness: Sendable {
     /// disconnected.
     private(set) var connection: Int?
     private var greetings = 0
+    private var hasExpired = false
 
     private var questions = FrameDecoder()
     private var answers = FrameDecoder()
@@ -155,7 +156,8 @@ struct WireWitness: Sendable {
             }
             guard let header = try? ReplyHeader(from: &reader) else { return }
             if header.xid == ReservedXid.notification {
-                seen = max(seen, header.zxid)
+                // The events of the session's expiry may arrive in the same bytes as a grant that preceded it.
+                if !hasExpired { seen = max(seen, header.zxid) }
                 if let event = try? WatcherEvent(from: &reader) { fired(event, &world) }
             } else if header.xid > 0 {
                 answered(header, &reader, &world)
@@ -172,6 +174,7 @@ struct WireWitness: Sendable {
         if asked.request.operation == .closeSession, header.error == .ok, seen == header.zxid {
             seen = Zxid(rawValue: seen.rawValue - 1)
         }
+        if header.error == .sessionExpired { hasExpired = true }
         // A server gives these refusals by itself, without a transaction.
         if header.error == .invalidACL || header.error == .throttled { return }
         // An error that reports the end of the session says nothing about the tree.

@@ -51,8 +51,8 @@ extension SharedConfiguration {
     /// - Parameters:
     ///   - version: the version of the revision to restore.
     ///   - expectation: the state that the node must currently be in.
-    /// - Throws: `noNode` if the history does not have that revision, `noAuth` if a client that may not change the value
-    ///   may change the history, or the errors of ``publish(_:expecting:)``.
+    /// - Throws: `noNode` if the history does not have that revision, `noAuth` if the history's ACL names a writer that
+    ///   the value's does not, or the errors of ``publish(_:expecting:)``.
     /// - Cost: one round trip more than publishing.
     @discardableResult
     public func rollBack(

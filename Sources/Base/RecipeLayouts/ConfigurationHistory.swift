@@ -36,7 +36,8 @@ package enum ConfigurationHistory {
 
     /// Returns why an entry must not be restored, or `nil` if it may be.
     ///
-    /// ACLs are not inherited, so a client that has lost its access to the value can still replace entries.
+    /// ACLs are not inherited, so a client that has lost its access to the value can still replace entries. A
+    /// history that is open to everybody is restored all the same, because earlier releases have made such histories.
     ///
     /// - Parameter history: the ACLs of the node `history` and of the entry.
     package static func objection(toRestoringFrom history: [ACL], into value: [ACL]) -> String? {
@@ -46,12 +47,10 @@ package enum ConfigurationHistory {
             guard identity.scheme == "digest" else { return identity }
             return Identity(scheme: "digest", id: identity.id.prefix { $0 != ":" } + ":x")
         }
-        let allowed = Set(writers(value))
-        let masked = Set(allowed.map(hidden))
+        let allowed = Set(writers(value) + writers(value).map(hidden) + [.anyone])
+        let masked = Set(writers(value).filter { $0 == hidden($0) })
         guard !value.grantsChangesToEverybody,
-            let stranger = writers(history).first(where: {
-                !allowed.contains($0) && !allowed.contains(hidden($0)) && !masked.contains($0)
-            })
+            let stranger = writers(history).first(where: { !allowed.contains($0) && !masked.contains(hidden($0)) })
         else { return nil }
         return
             "\(stranger.scheme):\(hidden(stranger).id) may change the history but not the value; check the entry, and "

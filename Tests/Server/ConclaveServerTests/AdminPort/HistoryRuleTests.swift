@@ -118,7 +118,7 @@ struct HistoryRuleTests {
                 SharedConfiguration(client, at: "/c", options: .init(historyLimit: 9))
             }
             func consoleStatus() throws -> Int {
-                try admin.ask("/console/rollback?path=/c&to=0", as: WatchedServer.anna, body: []).status
+                try admin.ask("/console/rollback?path=/c&version=1&to=0", as: WatchedServer.anna, body: []).status
             }
             try await owner.create("/c", [0], acl: kept + [ACL([.read, .write], for: third)])
             try await setting(owner).publish([1])

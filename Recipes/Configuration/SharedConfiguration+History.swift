@@ -71,8 +71,13 @@ extension SharedConfiguration {
         guard let node = try await stored.valueIfPresent() else {
             throw ZooKeeperError(.noNode, path: entry, message: "the history has no version \(version)")
         }
-        // A client may be allowed to write a node that it may not read. A lost connection has failed the last reply too.
-        guard let acl = try? await access.value() else { return node.bytes }
+        let acl: [ACL]
+        do {
+            acl = try await access.value()
+        } catch let error where error.code == .noAuth {
+            // A client may be allowed to write a node that it may not read.
+            return node.bytes
+        }
         let others = try await folder.value() + own.value()
         if let objection = ConfigurationHistory.objection(toRestoringFrom: others, into: acl) {
             throw ZooKeeperError(.noAuth, path: history, message: objection)

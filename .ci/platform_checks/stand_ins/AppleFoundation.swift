@@ -87,6 +87,24 @@ extension StringProtocol {
     public func write(toFile: some StringProtocol, atomically: Bool, encoding: String.Encoding) throws { fatalError() }
 }
 
+public struct NSRange: Sendable {
+    public init(location: Int, length: Int) { fatalError() }
+    public var upperBound: Int { fatalError() }
+}
+
+public class NSTextCheckingResult {
+    public var range: NSRange { fatalError() }
+}
+
+public class NSRegularExpression: @unchecked Sendable {
+    public struct Options: Sendable {
+        public static var anchorsMatchLines: Self { fatalError() }
+    }
+
+    public init(pattern: String, options: Options) throws { fatalError() }
+    public func matches(in: String, range: NSRange) -> [NSTextCheckingResult] { fatalError() }
+}
+
 extension Locale {
     public init(identifier: String) { fatalError() }
 }

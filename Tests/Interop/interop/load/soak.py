@@ -12,14 +12,19 @@ each of ten rounds, the script stops the leader or the client. At least half of 
 soak deletes only what an application has to delete too, such as finished latches and the items left in queues.
 
 A sample is the lowest live heap (mallinfo2) during 5 s without calls. Buffers that keep their largest size count as
-growth, so a small N can miss the goal without a leak. A leak in each call gives the same figure at every N. In
-`soak-sessions`, one client ends N and 10 N sessions without faults, and must grow by less than 16 bytes for each.
+growth, so a small N can miss the goal without a leak. A leak in each call gives the same figure at every N.
+
+In `soak-sessions`, one client ends 10 N sessions without faults, and must grow by less than 16 bytes for each. Two of
+its samples can differ by 200 KB without a leak, which is more than the goal allows. It therefore takes a sample after
+every round, and its growth is the median slope between any two samples (the Theil-Sen estimator).
 """
 
 import contextlib
+import itertools
 import json
 import os
 import signal
+import statistics
 import time
 from typing import Any
 from unittest import mock
@@ -115,6 +120,11 @@ class Soak:
             time.sleep(0.5)
 
 
+def slope(points: dict[int, int]) -> float:
+    """The median of the slopes between all pairs of points."""
+    return statistics.median((points[b] - points[a]) / (b - a) for a, b in itertools.combinations(points, 2))
+
+
 def check(unit: str, usual: int, goal: int) -> None:
     count, recipes = int(os.environ.get("INTEROP_CALLS", usual)), os.environ.get("INTEROP_RECIPES", "").split()
     command, has_faults = f"{unit}s {count}", unit == "call" and not recipes
@@ -127,12 +137,13 @@ def check(unit: str, usual: int, goal: int) -> None:
         # whole round whose only fault is an expiry.
         answer = soak.run(command, failovers=0, expiries=has_faults)
         leader = soak.leader()
-        before = soak.sample(leader, SETTLE_SECONDS)
+        samples = {count: soak.sample(leader, SETTLE_SECONDS)}
         for number in range(2, ROUNDS + 1):
             expires = number % 3 == 1
             answer = soak.run(command, failovers=has_faults and not expires, expiries=has_faults and expires)
             print(f"  {number * count:,} {unit}s after {time.monotonic() - start:.0f} s", flush=True)
-        after = soak.sample(leader, SETTLE_SECONDS)
+            if unit == "session" or number == ROUNDS:
+                samples[number * count] = soak.sample(leader, SETTLE_SECONDS)
         leftovers = soak.leftovers()
     with Goals() as goals:
         for name, counts in sorted(answer["outcomes"].items()):
@@ -140,9 +151,10 @@ def check(unit: str, usual: int, goal: int) -> None:
             goals.report(2 * counts.get("ok", 0) >= sum(counts.values()), f"{name}: {counts}")
         # So few operations cannot outweigh the noise in the servers' heaps, so the sessions judge only the client.
         names = ("client", "server 1", "server 2", "server 3") if unit == "call" else ("client",)
-        for name, first, last in zip(names, before, after):
-            growth = (last - first) / ((ROUNDS - 1) * count)
-            goals.report(growth < goal, f"live heap of {name}: from {first:,} to {last:,} bytes, {growth:.2f} for each {unit}")
+        for name, sizes in zip(names, zip(*samples.values())):
+            growth = slope(dict(zip(samples, sizes)))
+            listed = " ".join(f"{size:,}" for size in sizes)
+            goals.report(growth < goal, f"live heap of {name}: {listed} bytes, {growth:.2f} more for each {unit}")
         goals.report(not leftovers, "; ".join(leftovers) or "no node or watch is left")
 
 

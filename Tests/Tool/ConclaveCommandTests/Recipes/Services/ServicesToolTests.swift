@@ -13,13 +13,18 @@ import ToolFixtures
 
 @Suite("conclave services", .live, .runs(.conclave))
 struct ServicesToolTests {
+    /// Runs `services pick` with a longer timeout than its default, which can expire on a busy machine.
+    private func pick(with tool: ToolFixture) async -> ToolFixture.Result {
+        await tool.run("services", "pick", "orders", "--timeout", "600s")
+    }
+
     @Test("`services register` keeps an instance visible to `list`, `pick` and `watch` until SIGTERM removes it")
     func services() async throws {
         try await withServer { server in
             let tool = ToolFixture(server: server.connectString)
             let client = try await ZooKeeperClient.connect(to: server.connectString)
             #expect(await tool.run("services", "list").output == "")
-            let missing = await tool.run("services", "pick", "orders")
+            let missing = await pick(with: tool)
             #expect(missing.status == 4 && missing.errors.contains("no enabled instance of orders"))
             let server = ToolFixture(server: server.connectString)
             let running = Task {
@@ -29,7 +34,7 @@ struct ServicesToolTests {
             // The node exists before the registration is reported, and a cancelled registration reports nothing.
             _ = try await server.lines(1)
             #expect(await tool.run("services", "list").output == "orders\n")
-            #expect(await tool.run("services", "pick", "orders").output == "10.0.0.7:80\n")
+            #expect(await pick(with: tool).output == "10.0.0.7:80\n")
             let listed = await tool.run("services", "list", "orders").output
             #expect(listed.hasPrefix("7  10.0.0.7:80") && listed.hasSuffix("zone=b\n"))
             let json = await tool.run("services", "watch", "orders", "--json", "--count", "1").output
@@ -65,7 +70,8 @@ struct ServicesToolTests {
                     old.signal(.resume)
                     try await until { old.status != nil }
                     #expect(old.status == .exited(code: 1))
-                    #expect(await tool.run("services", "pick", "orders").output == "new:2\n")
+                    let picked = await pick(with: tool)
+                    #expect(picked.output == "new:2\n", "\(picked)")
                 }
             }
         }

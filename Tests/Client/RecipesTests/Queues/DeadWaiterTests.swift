@@ -48,6 +48,9 @@ struct DeadWaiterTests {
             for _ in 0..<(kind == .longDelay ? RecipeLimits.longListing.value + 1 : kind == .delay ? 1 : 0) {
                 try await DelayQueue<String>(other, at: path).put("later", after: .seconds(3_600))
             }
+            let canFollow = try await other.hasPersistentWatches(near: path)
+            // Without a persistent watch, each poll of a long queue also lists it.
+            let perPoll: Double = kind == .longDelay && !canFollow ? 2 : 1
             let log = StepLog()
             let workers = (0..<8).map { _ in
                 startTask { try await log.observe { try await kind.receive(at: path, with: client) } }
@@ -56,7 +59,7 @@ struct DeadWaiterTests {
             try await client.runtime.sleep(for: .seconds(3))
             let (before, start) = (log.count("send"), TestClock.now)
             try await client.runtime.sleep(for: .seconds(5))
-            #expect(Double(log.count("send") - before) <= (TestClock.now - start) / .seconds(1) + 1)
+            #expect(Double(log.count("send") - before) <= perPoll * ((TestClock.now - start) / .seconds(1) + 1))
 
             try await expectEnd(within: .seconds(2)) {
                 try await claimed.putBack()

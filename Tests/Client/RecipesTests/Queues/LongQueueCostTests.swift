@@ -26,18 +26,7 @@ struct LongQueueCostTests {
                 for _ in 0..<items { try await pass() }
                 bytes.append((relay.answerBytes - before) / items)
             }
-            if try await Self.hasPersistentWatches(other, live.path) { #expect(bytes[1] <= 2 * bytes[0], "\(bytes)") }
-        }
-    }
-
-    /// Apache's `WatchManagerOptimized` has none. Long queues must work there too, but they cost more.
-    private static func hasPersistentWatches(_ client: ZooKeeperClient, _ path: String) async throws -> Bool {
-        do {
-            _ = try await client.watch(path + "-probe", recursive: true)
-            return true
-        } catch {
-            guard error.code == .marshallingError else { throw error }
-            return false
+            if try await other.hasPersistentWatches(near: live.path) { #expect(bytes[1] <= 2 * bytes[0], "\(bytes)") }
         }
     }
 
@@ -101,7 +90,7 @@ struct LongQueueCostTests {
             try await Self.fill(path, length, at: .atTheEnd, other)
             let putter = DistributedQueue<String>(client, at: path, limit: length)
             let taker = DistributedQueue<String>(other, at: path)
-            let isFollowed = try await Self.hasPersistentWatches(other, path) && length > 100
+            let isFollowed = try await other.hasPersistentWatches(near: path) && length > 100
             return {
                 let log = StepLog()
                 async let put: Void = log.observe { try await putter.put("x") }

@@ -1,3 +1,4 @@
+import ConclaveSystem
 import Recipes
 import Synchronization
 
@@ -76,6 +77,10 @@ package enum ArrivingRecipe: String, CaseIterable, Sendable {
     }
 
     /// Starts each request in a task of its own when it is due, on the sessions in turn.
+    ///
+    /// The tasks belong to no group, because a group searches the list of its children whenever one of them ends. With
+    /// thousands of waiting requests, that search takes most of the processors' time. After a cancellation, the requests
+    /// end when the caller closes their sessions.
     private static func offer(_ requests: [Request], _ environment: RecipeEnvironment) async throws -> RecipeFigure {
         let empty = ArrivalTally(
             rate: environment.arrivalRate, warmUp: .seconds(min(1, environment.seconds / 3)),
@@ -90,12 +95,22 @@ package enum ArrivingRecipe: String, CaseIterable, Sendable {
             let ended = ContinuousClock.now - start
             tally.withLock { $0.finished(due: due, started: started, ended: ended, hasSucceeded: hasSucceeded) }
         }
-        try await withThrowingDiscardingTaskGroup { group in
-            for (index, due) in empty.schedule.enumerated() {
-                if ContinuousClock.now < start + due { try await Task.sleep(until: start + due) }
-                group.addTask { await perform(index, due) }
+        // This function counts as one unfinished request until it has started all the others.
+        let unfinished = Atomic(1)
+        let end = OneShot<Void>()
+        let finish: @Sendable () -> Void = {
+            if unfinished.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 { end.fire(()) }
+        }
+        for (index, due) in empty.schedule.enumerated() {
+            if ContinuousClock.now < start + due { try await Task.sleep(until: start + due) }
+            unfinished.add(1, ordering: .acquiringAndReleasing)
+            Task {
+                await perform(index, due)
+                finish()
             }
         }
+        finish()
+        try await end.wait()
         return tally.withLock { $0.figure }
     }
 }

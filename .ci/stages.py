@@ -105,6 +105,8 @@ STAGES = [
         f"{SIMULATE} --recipes lock,group,services --profile absences --seeds 16",
         # In this run, attempts at a double barrier time out at a slow server.
         f"{SIMULATE} --replay 994 --profile none --recipes all --services --lines 1",
+        # In this run, the next round of a double barrier opens while a member of the last round is still leaving.
+        f"{SIMULATE} --replay 27 --profile disks --recipes all --services --lines 1",
         # In this run, a candidate's node is deleted between its last listing and its grant.
         (f"{SIMULATE} --replay 1565 --profile sessions --services --plain-locks --lines 1 "
          "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),

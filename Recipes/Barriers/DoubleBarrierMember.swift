@@ -88,13 +88,19 @@ public final class DoubleBarrierMember: Sendable {
             case .wait(let name):
                 guard let other = try await attempt.watchExists(nodes.node(name)) else { return nil }
                 // A member that has joined too late for this round writes its node, and waits for the next round.
-                if other.mzxid > start, try await attempt.client.exists(nodes.ready).map({ $0.czxid > start }) ?? true {
+                if other.mzxid > start, try await isRoundOver(leavingSince: start, attempt) {
                     _ = known.withLock { $0?.remove(NodeName(name)) }
                 } else {
                     _ = try await attempt.wait()
                 }
             case .end(let last):
                 if last.contains(nodes.ready) {
+                    // Later arrivals may have opened the next round, whose members need `ready` to wait for each other.
+                    let hasLaterArrivals = DoubleBarrierNodes.members(children.names).count > 1
+                    if hasLaterArrivals, try await isRoundOver(leavingSince: start, attempt) {
+                        try await attempt.client.deleteIfPresent(nodes.own)
+                        return nil
+                    }
                     try await nodes.remove(last, endingRoundOf: children.stat, attempt.client)
                 } else if !last.isEmpty {
                     try await attempt.client.deleteIfPresent(nodes.own)
@@ -103,6 +109,11 @@ public final class DoubleBarrierMember: Sendable {
             }
             return nil
         }
+    }
+
+    /// Whether `ready` is missing, or is newer than `start`, the zxid of this member's first listing in `leave`.
+    private func isRoundOver(leavingSince start: Zxid, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
+        try await attempt.client.exists(nodes.ready).map { $0.czxid > start } ?? true
     }
 
     /// The children of the barrier; `nil` if the round is over.

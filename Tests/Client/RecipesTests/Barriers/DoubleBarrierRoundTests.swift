@@ -144,4 +144,35 @@ struct DoubleBarrierRoundTests {
             }
         }
     }
+
+    @Test(
+        "The last member to leave deletes the ready node of its own round, but not that of the next round",
+        arguments: [false, true])
+    func slowLeaver(hasNextRoundOpened: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            // The partner has the highest name, so the leaver keeps its node until the partner has gone.
+            let partner = live.path + "/" + String(repeating: "f", count: 32)
+            let (newcomer, ready) = (String(repeating: "0", count: 32), live.path + "/ready")
+            try await client.ensurePath(live.path)
+            try await client.create(partner, [], mode: .ephemeral)
+            let member = try await DoubleBarrier(client, at: live.path, count: 2).enter()
+            let hasListed = OneShot<Void>()
+            let leaving = startTask {
+                try await ClientStep.$observer.withValue({ if $0.hasPrefix("answer") { hasListed.fire(()) } }) {
+                    try await member.leave()
+                }
+            }
+            try await hasListed.wait()
+            try await client.create(live.path + "/" + newcomer, [], mode: .ephemeral)
+            if hasNextRoundOpened {
+                try await client.delete(ready)
+                try await client.create(ready, [], mode: .persistent)
+            }
+            try await client.delete(partner)
+            try await leaving.value
+            let names = try await client.children(of: live.path).names.sorted()
+            #expect(names == (hasNextRoundOpened ? [newcomer, "ready"] : [newcomer]))
+        }
+    }
 }

@@ -245,6 +245,20 @@ struct JobSupervisionTests {
     }
     #endif
 
+    @Test(
+        "The tool waits for a signal that has reached its job first, but not for ever",
+        arguments: [(3, 3, true), (200, 200, true), (201, 200, false)])
+    func lateSignal(delay: Int, expectedPauses: Int, isSeen: Bool) {
+        let interrupts = Interrupts()
+        var pauses = 0
+        interrupts.waitBriefly(for: SIGINT) {
+            pauses += 1
+            if pauses == delay { interrupts.deliver(SIGINT, isKey: true) }
+        }
+        #expect(pauses == expectedPauses)
+        #expect(interrupts.last == (isSeen ? SIGINT : nil))
+    }
+
     @Test("`progress report` keeps reading its input without a server, so that the program that feeds it finishes")
     func progress() async throws {
         let tool = ToolFixture.executable

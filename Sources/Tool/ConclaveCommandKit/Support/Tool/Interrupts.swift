@@ -39,6 +39,14 @@ package final class Interrupts: Sendable {
     /// The last signal passed to a handler, or else the signal that cancelled the command.
     package var last: Int32? { state.withLock { $0.handled ?? $0.received } }
 
+    /// Waits until `signal` is the last one, but for at most 200 pauses.
+    ///
+    /// Ctrl-C reaches a job and the tool together. On a busy machine, the job can die and the command can end before the
+    /// thread that delivers the tool's own signal has run.
+    package func waitBriefly(for signal: Int32, pause: () -> Void = { ThreadHandle.pause(milliseconds: 1) }) {
+        for _ in 0..<200 where last != signal { pause() }
+    }
+
     /// Ends the process immediately without cleanup. Its locks are released only when its session expires.
     package func endNow(by signal: Int32) { end(signal) }
 

@@ -161,7 +161,7 @@ STAGES = [
         # Without root, the checks would be skipped, which fails a run in which none has passed.
         f"{INTEROP} Tests/Interop/run --verbose embedded",
     ], needs=["release"]),
-    Stage("overload", "deep", "recipes under overload, after a pause, with many readers and with new keys", [
+    Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
         f"{INTEROP} Tests/Interop/run overload many-readers new-keys",
     ], needs=["release"]),
     Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [

@@ -1,12 +1,11 @@
-"""Checks that locks and semaphores keep their throughput under overload, and that recipes recover after a pause.
+"""Checks that the recipes keep their throughput under overload, and recover after the server has paused.
 
 Each recipe gets a fresh server and three loads on 32 sessions. A closed loop measures its capacity. Requests with a
 timeout of 200 ms then arrive at twice that rate, and the successes must reach the recipe's floor. Finally they arrive at
 half the capacity while the server pauses for 4 s, and at least 95% must succeed from 2 s after the pause.
 
-Read locks and queues have no floor, so their successes are only printed. Twice their capacity saturates the client's
-processors, where the manual promises no throughput, and where one build's figure varies threefold from run to run.
-`before-overload` compares them with another release.
+The floors come from two processors of a 2 GHz Xeon. Read locks and queues saturate the client's processors, and can miss
+their floors on other machines. In that case, `before-overload` shows whether the previous release does better.
 
 A success counts if it ends within the measured time, and its latency counts from its scheduled time. The timeout runs
 from the call's beginning, which may be late, so a latency can exceed 200 ms. The recovery lasts until the first second
@@ -24,9 +23,8 @@ from ..goals import Goals
 from ..traits import Trait, having
 from . import generator
 
-RECIPES = ("lock", "read-lock", "semaphore", "queue")
-#: The share of its capacity that a recipe must keep under overload. Each is about 80% of the measured share.
-FLOORS = {"lock": 0.65, "semaphore": 0.65}
+#: The share of its capacity that each recipe must keep under overload. Each is about 80% of the measured share.
+FLOORS = {"lock": 0.65, "read-lock": 0.3, "semaphore": 0.65, "queue": 0.8}
 #: The length of the closed loop. The overload lasts twice as long.
 SECONDS = 4
 RECOVERY_GOAL = 0.95
@@ -71,13 +69,9 @@ def check(recipe: str) -> None:
         for _ in range(3 if harness.proving else 1):
             capacity = generator.measure(f"capacity-{recipe}", [server], "--seconds", str(SECONDS))["value"]
         twice = generator.measure(f"arrivals-{recipe}", [server], "--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS))
-        name = (f"at twice the capacity of {capacity:.0f}/s, with a p99 of {milliseconds(twice, 'p99_us')} "
-                f"({milliseconds(twice, 'late_p99_us')} late), successes")
-        percent = 100 * twice["value"] / capacity
-        if recipe in FLOORS:
-            goals.at_least(name, percent, 100 * FLOORS[recipe], "%")
-        else:
-            print(f"  {name}: {percent:.2f} %", flush=True)
+        goals.at_least(f"at twice the capacity of {capacity:.0f}/s, with a p99 of {milliseconds(twice, 'p99_us')} "
+                       f"({milliseconds(twice, 'late_p99_us')} late), successes",
+                       100 * twice["value"] / capacity, 100 * FLOORS[recipe], "%")
         before, after = with_pause(recipe, [server], max(1, round(capacity / 2)))
         judged = after[GRACE_SECONDS * SLICES:]
         # The first second must meet the goal by itself, or good later seconds would hide a late recovery.
@@ -104,8 +98,8 @@ def compare(recipe: str, timeout: int) -> None:
 
 CHECKS = []
 LONG_CHECKS = having(Trait.SLOW | Trait.ALONE, [
-    *((f"overload-{recipe}", "the recipe's throughput at twice its capacity, and its recovery after a pause",
-       functools.partial(check, recipe)) for recipe in RECIPES),
+    *((f"overload-{recipe}", "the recipe keeps its throughput at twice its capacity, and recovers after a pause",
+       functools.partial(check, recipe)) for recipe in FLOORS),
     *((f"before-overload-{timeout}-{recipe}", f"with timeouts of {timeout} ms, it keeps up with the build in INTEROP_BEFORE",
-       functools.partial(compare, recipe, timeout)) for timeout in (200, 1000) for recipe in RECIPES),
+       functools.partial(compare, recipe, timeout)) for timeout in (200, 1000) for recipe in FLOORS),
 ])

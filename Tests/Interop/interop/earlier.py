@@ -33,8 +33,8 @@ def built(commit, product):
     inputs = hashlib.sha256(compiler + (b"" if product == "conclave" else HOLDER.read_bytes())).hexdigest()
     program = Path(CACHE, f"release-{commit}-{inputs[:12]}", product)
     program.parent.mkdir(parents=True, exist_ok=True)
-    with open(program.parent / "lock", "w") as lock:
-        # Two checks may need the same program at the same time.
+    with open(CACHE / f"release-{commit}.lock", "w") as lock:
+        # Two checks may need programs of the same release at the same time.
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not program.exists():
             shutil.copy(build(commit, product), f"{program}.new")
@@ -42,19 +42,29 @@ def built(commit, product):
     return str(program)
 
 
-def build(commit, product):
+def unpacked(commit):
+    """The folder with a release's package. It is kept, so that the release's programs share their compiled modules."""
+    sources = Path(ROOT, ".build", "releases", commit)
+    if sources.exists():
+        return sources
     known = shutil.which("git") and subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"],
                                                    capture_output=True, check=False).returncode == 0
     if not known:
         raise Skipped(f"This clone lacks the commit {commit}; CONCLAVE_EARLIER can name a tool of {COMMIT}.")
-    sources = Path(harness.temporary_folder())
+    partial = sources.with_suffix(".new")
+    partial.mkdir(parents=True, exist_ok=True)
     archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
-    subprocess.run(["tar", "-x", "-C", sources], input=archive, check=True)
-    shutil.copytree(HOLDER.parent, sources / "Sources" / "interop-holder")
-    with open(sources / "Package.swift", "a") as manifest:
+    subprocess.run(["tar", "-x", "-C", partial], input=archive, check=True)
+    with open(partial / "Package.swift", "a") as manifest:
         # A release may have a holder of its own, which the present one replaces.
         manifest.write('\npackage.targets.removeAll { $0.name == "interop-holder" }\n'
                        'package.targets.append(.executableTarget(name: "interop-holder", dependencies: ["Recipes"]))\n')
+    return partial.rename(sources)
+
+
+def build(commit, product):
+    sources = unpacked(commit)
+    shutil.copytree(HOLDER.parent, sources / "Sources" / "interop-holder", dirs_exist_ok=True)
     process = harness.spawn(["swift", "build", "--product", product, "-debug-info-format", "none",
                              "--disable-index-store"], cwd=sources, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     output = process.communicate(timeout=900)[0]

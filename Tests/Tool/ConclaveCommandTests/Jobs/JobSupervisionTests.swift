@@ -246,12 +246,12 @@ struct JobSupervisionTests {
     #endif
 
     @Test(
-        "The tool waits for a signal that has reached its job first, but not for ever",
-        arguments: [(3, 3, true), (200, 200, true), (201, 200, false)])
-    func lateSignal(delay: Int, expectedPauses: Int, isSeen: Bool) {
+        "The tool waits for a Ctrl-C that has ended its job, but not for ever, and not after another status",
+        arguments: [(130, 3, 3, true), (130, 200, 200, true), (130, 201, 200, false), (143, 3, 0, false)])
+    func lateSignal(status: Int32, delay: Int, expectedPauses: Int, isSeen: Bool) {
         let interrupts = Interrupts()
         var pauses = 0
-        interrupts.waitBriefly(for: SIGINT) {
+        interrupts.waitForCtrlC(after: status) {
             pauses += 1
             if pauses == delay { interrupts.deliver(SIGINT, isKey: true) }
         }

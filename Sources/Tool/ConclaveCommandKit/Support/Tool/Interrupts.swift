@@ -39,11 +39,14 @@ package final class Interrupts: Sendable {
     /// The last signal passed to a handler, or else the signal that cancelled the command.
     package var last: Int32? { state.withLock { $0.handled ?? $0.received } }
 
-    /// Waits until `signal` is the last one, but for at most 200 pauses.
+    /// Waits for at most 200 pauses until SIGINT is the last signal, if `status` says that SIGINT has ended a job.
     ///
     /// Ctrl-C reaches a job and the tool together. On a busy machine, the job can die and the command can end before the
-    /// thread that delivers the tool's own signal has run.
-    package func waitBriefly(for signal: Int32, pause: () -> Void = { ThreadHandle.pause(milliseconds: 1) }) {
+    /// thread that delivers the tool's own signal has run. The tool must not wait after any other status, because it
+    /// would then swallow a Ctrl-C that was meant for the enclosing shell.
+    package func waitForCtrlC(after status: Int32, pause: () -> Void = { ThreadHandle.pause(milliseconds: 1) }) {
+        let signal = Signal.interrupt.rawValue
+        guard status == ExitCode.signal(signal) else { return }
         for _ in 0..<200 where last != signal { pause() }
     }
 

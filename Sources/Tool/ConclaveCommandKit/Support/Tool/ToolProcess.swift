@@ -44,9 +44,7 @@ package enum ToolProcess {
             console: console, environment: environment, interrupts: interrupts,
             executable: ProcessEnvironment.executable)
         let status = await Tool(context: context).run(ProcessEnvironment.rawArguments.dropFirst().map(ByteText.text))
-        if let cause = requests.first(where: { ExitCode.signal($0.rawValue) == status }) {
-            interrupts.waitBriefly(for: cause.rawValue)
-        }
+        interrupts.waitForCtrlC(after: status)
         // Terminate by the signal itself, because shell loops and supervisors distinguish that from an exit code.
         let signal = interrupts.last ?? (console.failure.value == .brokenPipe ? SIGPIPE : nil)
         if let signal, status == ExitCode.signal(signal) { Signals.end(by: Signal(rawValue: signal)) }

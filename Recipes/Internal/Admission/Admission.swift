@@ -30,6 +30,7 @@ final class Admission: Sendable {
     private let key: AdmissionGates.Key
     private let runtime: any ClientRuntime
     private let call: AdmissionGates.Control.Call
+    private let admittedAt: Instant
     private let phase = Mutex(Phase.active)
     /// Whether the call was held back.
     let hasWaited: Bool
@@ -68,7 +69,7 @@ final class Admission: Sendable {
             throw .timeout(at: path, after: (client, span.length))
         }
         (self.gates, key, self.runtime, self.call) = (gates, request.key, runtime, call)
-        self.hasWaited = hasWaited
+        (self.hasWaited, admittedAt) = (hasWaited, hasWaited ? runtime.now : call.start)
     }
 
     /// Runs the call's work, and tells the control how it has ended.
@@ -85,7 +86,7 @@ final class Admission: Sendable {
         } onCancel: {
             end(as: .abandoned(PendingCleanup(at: key.path, in: gates.cleanups))) { control, now in
                 if isBehindHolder.load(ordering: .relaxed) {
-                    control.metSlowHolder(call)
+                    control.metSlowHolder(admittedAt: admittedAt)
                 } else {
                     control.abandoned(call, now: now)
                 }

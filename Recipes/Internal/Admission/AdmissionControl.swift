@@ -15,7 +15,7 @@ import ConclaveCore
 /// **Why the limit does not sustain an overload.** It never shrinks because a call was slow, or gave up while it was
 /// held back. A call that has lost much of its time that way is not sent beside others, so it cannot halve the limit
 /// either. As long as the calls that are sent succeed, the limit therefore grows until no call is held back. If they
-/// fail because a lock's holder is slow, the limit ends; see ``metSlowHolder(_:)``.
+/// fail because a lock's holder is slow, the limit ends; see ``metSlowHolder(admittedAt:)``.
 ///
 /// Calls are admitted in order of arrival. During an overload, however, a call that would probably give up too is passed
 /// over in favour of one with a later deadline; see ``nextPromising(now:)``.
@@ -133,11 +133,12 @@ struct AdmissionControl<Waiter> {
 
     /// Ends an active call that has given up directly behind the holder, which does not count as a give-up.
     ///
-    /// If no call has succeeded during its whole wait, the holder is too slow for the calls' timeouts. The held-back
-    /// calls would then keep giving up whatever the limit is, and must not prolong an overload.
-    mutating func metSlowHolder(_ call: Call) {
+    /// If no call has succeeded since its admission, the holder is too slow for the calls' timeouts. The held-back calls
+    /// would then keep giving up whatever the limit is, and must not prolong an overload. The time before the admission
+    /// does not count, because a held-back call is usually admitted by a success.
+    mutating func metSlowHolder(admittedAt admission: Instant) {
         activeCount -= 1
-        if lastSuccess <= call.start { (overloadEnd, giveUps) = (nil, nil) }
+        if lastSuccess <= admission { (overloadEnd, giveUps) = (nil, nil) }
     }
 
     mutating func cleanedUp(now: Instant) { (awaitsCleanup, lastProgress) = (false, now) }

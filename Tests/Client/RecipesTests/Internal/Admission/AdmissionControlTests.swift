@@ -63,14 +63,26 @@ struct AdmissionControlTests {
     func slowHolder() {
         var (slow, busy) = (control(afterGiveUps: 8), control(afterGiveUps: 8))
         #expect(offer(["a", "b", "c"], to: &slow, at: 200) == ["a"])
-        slow.metSlowHolder(call(at: 200))
+        slow.metSlowHolder(admittedAt: at(200))
         #expect(admitted(by: &slow, at: 300) == ["b", "c"])
 
-        #expect(offer(["a", "b", "c", "d"], to: &busy, at: 200) == ["a"])
+        #expect(offer(["a"], to: &busy, at: 200) == ["a"])
+        #expect(offer(["patient"], to: &busy, at: 200, timeout: .seconds(9)) == [])
+        #expect(admitted(by: &busy, at: 200) == ["patient"])
+        #expect(offer(["b", "c", "d"], to: &busy, at: 200) == [])
         busy.succeeded(now: at(210))
-        #expect(admitted(by: &busy, at: 210) == ["b"])
-        busy.metSlowHolder(call(at: 200))
-        #expect(admitted(by: &busy, at: 220) == ["c"])
+        busy.metSlowHolder(admittedAt: at(200))
+        #expect(admitted(by: &busy, at: 220) == ["b"])
+    }
+
+    @Test("The success that admits a call does not hide the slow holder that this call meets")
+    func slowHolderAfterSuccess() {
+        var control = control(afterGiveUps: 8)
+        #expect(offer(["a", "b", "c", "d"], to: &control, at: 200) == ["a"])
+        control.succeeded(now: at(210))
+        #expect(admitted(by: &control, at: 210) == ["b"])
+        control.metSlowHolder(admittedAt: at(210))
+        #expect(admitted(by: &control, at: 220) == ["c", "d"])
     }
 
     @Test("All held-back calls are admitted a second after the last give-up")

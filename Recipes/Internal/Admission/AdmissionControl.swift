@@ -133,9 +133,9 @@ struct AdmissionControl<Waiter> {
 
     /// Ends an active call that has given up directly behind the holder, which does not count as a give-up.
     ///
-    /// If no call has succeeded since its admission, the holder is too slow for the calls' timeouts. The held-back calls
-    /// would then keep giving up whatever the limit is, and must not prolong an overload. The time before the admission
-    /// does not count, because a held-back call is usually admitted by a success.
+    /// If no call has succeeded since this call's admission, the holder is probably too slow for the calls' timeouts.
+    /// The held-back calls would then keep giving up whatever the limit is, and must not prolong an overload. The time
+    /// before the admission does not count, because a held-back call is usually admitted by a success.
     mutating func metSlowHolder(admittedAt admission: Instant) {
         activeCount -= 1
         if lastSuccess <= admission { (overloadEnd, giveUps) = (nil, nil) }

@@ -83,7 +83,8 @@ class Cluster:
             return {pod["metadata"]["uid"] for pod in pods if pod["metadata"]["name"] in names(ordinals)}
         old = uids()
         # kubectl's own wait sometimes hangs if the controller immediately creates a pod with the same name.
-        self.terminal.run("kubectl delete pod --wait=false " + " ".join(names(ordinals)))
+        # During a rolling update, the controller may have deleted a pod already.
+        self.terminal.run("kubectl delete pod --wait=false --ignore-not-found " + " ".join(names(ordinals)))
         self.wait(lambda: old.isdisjoint(uids()), f"pods {ordinals} are deleted")
 
     def lose_volumes(self, *ordinals):

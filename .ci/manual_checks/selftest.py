@@ -22,8 +22,8 @@ SOUND = {
     "docs/reference/Performance.md": "# Performance\n\n[Manual](../README.md)\n\n13.4\u00a0ms\n",
     "docs/README.md": "# Manual\n",
     "Tests/README.md": "# Tests\n",
-    # A build folder must not count towards the budget of words.
-    "Tests/.build/README.md": 130_001 * "word ",
+    # A build folder is not part of the manual.
+    "Tests/.build/README.md": 3_001 * "word ",
     "Sources/alerts.yml": "description: See docs/A.md#b-c.\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
     "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
@@ -53,7 +53,8 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (paths.check_named, "Sources/alerts.yml", "A.md", "Z.md", "no such file"),
     (paths.check_named, "Sources/alerts.yml", "#b-c", "#b-d", "no such heading"),
     (paths.check_index, "docs/library/GettingStarted.md", "[Manual](../README.md)", "", "link back"),
-    (lengths.check, "Tests/README.md", "Tests", 130_000 * "word ", "all Markdown files are more than 130,000"),
+    (lengths.check, "Tests/README.md", "Tests", 3_000 * "word ", "Tests/README.md are more than 3,000"),
+    (lengths.check, "docs/reference/Performance.md", "Performance", 4_500 * "word ", "more than 4,500"),
     (lengths.check, "README.md", "Top", 900 * "word ", "README.md are more than 900"),
     (lengths.check, "docs/library/ExclusiveLock.md", "Lock", 600 * "word ", "602 words"),
     (lengths.check, "docs/reference/Glossary.md", "|---|", "|---|\n| b |", "41 entries"),

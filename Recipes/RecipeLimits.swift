@@ -109,11 +109,6 @@ package enum RecipeLimits {
         beyond: "The session clears this cache. The next use of each path costs an extra request.",
         reason: "Paths that are used only once would accumulate in memory.")
 
-    package static let giveUps = Limit(
-        "calls of one client that give up at one path within a second", 8, .times,
-        beyond: "The client treats the lock, semaphore or queue as overloaded, and lets further calls wait locally.",
-        reason: "A call that is sent and then abandoned costs the servers as much as one that succeeds.")
-
     package static let providedParents = Limit(
         "missing parents that are created in one round trip", 16, .nodes,
         beyond: "They are created one by one.",
@@ -263,7 +258,7 @@ package enum RecipeLimits {
         ),
         (
             "Locks and semaphores",
-            [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, giveUps, providedParents]
+            [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, providedParents]
         ),
         ("Configuration", [history, deletedRevisions, publications, backup, refusalReason, nesting]),
         (

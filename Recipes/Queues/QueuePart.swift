@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import RecipeLayouts
 
 /// One of the types that implement a queue in one session; see ``QueueCore``. The extension has what they all need.
 protocol QueuePart: Sendable {
@@ -33,11 +32,9 @@ extension QueuePart {
         try await client.awaitConnection(for: settings.path)
     }
 
-    /// Runs one put, take or claim within its deadline. A call that may wait and has a need is subject to the
-    /// session's ``AdmissionControl``. A non-blocking call ends as soon as there is no connection.
+    /// Runs one put, take or claim within its deadline. A non-blocking call ends as soon as there is no connection.
     func call<R: Sendable>(
-        _ need: AdmissionGates.Need?, _ waitPolicy: QueueWaitPolicy,
-        timeoutMessage: @escaping @Sendable () -> String? = { nil },
+        _ waitPolicy: QueueWaitPolicy, timeoutMessage: @escaping @Sendable () -> String? = { nil },
         _ work: @escaping @Sendable (Expiry) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let deadline =
@@ -45,21 +42,9 @@ extension QueuePart {
             case .once: Deadline(whileConnected: client, path: settings.path)
             case .until(let deadline): deadline
             }
-        // Consumers that time out are no reason for a warning, because they do so whenever the queue is empty.
-        let recipe: String? = if case .room = need { "queue" } else { nil }
-        // Consumers add nodes only to the state of the queue, so their cleanups do not hold puts back.
-        let place = recipe == nil ? settings.path + QueueMarks.stateSuffix : settings.path
-        let admission: Admission? =
-            if waitPolicy.waits, let need {
-                try await Admission(
-                    .init(need, at: place, warningAs: recipe), for: settings.path, of: client, by: deadline)
-            } else {
-                nil
-            }
         return try await deadline.limit { [self] (expiry: Expiry) async throws(ZooKeeperError) -> R in
             do throws(ZooKeeperError) {
-                guard let admission else { return try await work(expiry) }
-                return try await admission.run { () async throws(ZooKeeperError) in try await work(expiry) }
+                return try await work(expiry)
             } catch {
                 guard error.code == .cancelled else { throw error }
                 throw expiry.error(at: settings.path, on: client, timeoutMessage()).afterWrite(if: error.mayHaveWritten)

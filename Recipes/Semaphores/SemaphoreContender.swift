@@ -63,6 +63,7 @@ final class SemaphoreContender {
     ///
     /// - Returns: `nil` if a non-blocking attempt found another contender in the queue, or too few free leases.
     func run() async throws(ZooKeeperError) -> Leases? {
+        try await watcher.awaitCleanup()
         do throws(ZooKeeperError) {
             // A non-blocking attempt reads first, so that it writes nothing while the semaphore is busy.
             if attempt.isTry, try await !readState().isFree(for: permits) { return nil }
@@ -310,9 +311,7 @@ final class SemaphoreContender {
     /// Watches the attempt's own node as well, and waits until any of the attempt's watches fires.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
         guard try await watcher.watchOwnNode(node(own)) else { return phase = .queued(own) }
-        attempt.waits(behindHolder: true)
         while try await attempt.wait(upTo: report?.interval) == nil { _ = try await readState(from: own) }
-        attempt.waits(behindHolder: false)
     }
 
     // MARK: - Leaving

@@ -7,8 +7,6 @@ package struct ContenderPlace: Hashable, Sendable {
     package let predecessor: ContenderName?
     /// The number of earlier contenders that block this one.
     package let ahead: Int
-    /// Whether only holders block this contender: either one contender or any number of readers.
-    let isBehindHolder: Bool
     /// Whether the calling task or one of its parents holds an earlier node, so that waiting would deadlock.
     package let isBehindOwnHold: Bool
 
@@ -21,7 +19,7 @@ package struct ContenderPlace: Hashable, Sendable {
     package init?(of own: ContenderName, isShared: Bool, among names: [String], ownHolds: Set<NodeName> = []) {
         var isPresent = false
         var nearest: ContenderName?
-        var (ahead, readersAhead) = (0, 0)
+        var ahead = 0
         var isBehindOwnHold = false
         for text in names {
             if text == own.text {
@@ -32,14 +30,12 @@ package struct ContenderPlace: Hashable, Sendable {
             if !ownHolds.isEmpty, ownHolds.contains(text) { isBehindOwnHold = true }
             guard !(isShared && other.isShared) else { continue }
             ahead += 1
-            if other.isShared { readersAhead += 1 }
             if let known = nearest, other < known { continue }
             nearest = other
         }
         guard isPresent else { return nil }
         predecessor = nearest
         self.ahead = ahead
-        isBehindHolder = ahead == 1 || ahead > 0 && ahead == readersAhead
         self.isBehindOwnHold = isBehindOwnHold
     }
 }

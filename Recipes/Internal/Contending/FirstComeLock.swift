@@ -46,10 +46,7 @@ struct FirstComeLock: Sendable {
     func acquire(
         patience: BlockingMode, deadline: Deadline, as recipe: String
     ) async throws(ZooKeeperError) -> Hold? {
-        let lock = Admission.Request(.exclusiveLock, at: path, warningAs: recipe)
-        return try await Hold.acquire(
-            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingFor: lock
-        ) {
+        try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
             attempt throws(ZooKeeperError) -> Hold? in
             guard let claim = try await compete(attempt) else { return nil }
             let hold = Hold(
@@ -71,11 +68,12 @@ struct FirstComeLock: Sendable {
     // MARK: - Competing
 
     private func compete(_ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
+        try await attempt.client.awaitCleanup(at: path)
         let id = AttemptID(drawnBy: attempt.client)
         // This is true from the moment a claim is sent until the claim is known to have failed.
         var mayHold = false
         let parent = FirstComeParent(attempt: attempt)
-        var (isStale, hasWaited) = (false, false)
+        var isStale = false
         do throws(ZooKeeperError) {
             while true {
                 var isClaiming = false
@@ -90,10 +88,7 @@ struct FirstComeLock: Sendable {
                     }
                     guard let claim else {
                         if attempt.isTry { return nil }
-                        // Every waiter is next here, so only one that has never seen the lock free knows a slow holder.
-                        attempt.waits(behindHolder: !exchange(&hasWaited, with: true))
                         try await waitForHolder(attempt, parent)
-                        attempt.waits(behindHolder: false)
                         continue
                     }
                     try await parent.claimed(claim.parent)
@@ -110,7 +105,7 @@ struct FirstComeLock: Sendable {
             }
         } catch {
             if mayHold, !error.isSessionOver {
-                attempt.cleanUp { client throws(ZooKeeperError) in
+                attempt.client.cleanUp(at: path) { client throws(ZooKeeperError) in
                     if let claim = try await claim(of: id, client) { try await remove(claim, client) }
                 }
             }

@@ -77,6 +77,7 @@ class LockContender {
     /// Every exit without a hold deletes the contender's node (S7). That includes cancellation and timeouts, which
     /// make the current request or wait throw.
     func acquire() async throws(ZooKeeperError) -> Hold? {
+        try await watcher.awaitCleanup()
         // A non-blocking attempt reads before it writes, so that polling a held lock costs one read each time.
         if attempt.isTry, try await isTaken() { return nil }
         for _ in 0..<RecipeLimits.attempts.value {
@@ -215,7 +216,6 @@ class LockContender {
     private func place(of own: Node, among names: [String]) -> ContenderPlace? {
         let place = ContenderPlace(of: own.name, isShared: isShared, among: names, ownHolds: TaskHolds.names)
         guard let place else { return nil }
-        attempt.waits(behindHolder: place.isBehindHolder)
         report?.tell(QueuePosition(ahead: place.ahead, total: names.count { ContenderName($0) != nil }))
         isLowest =
             place.ahead == 0 && (!isShared || ContenderPlace(of: own.name, isShared: false, among: names)?.ahead == 0)
@@ -302,13 +302,8 @@ extension Contenders {
         using type: LockContender.Type = LockContender.self
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared
-        // A candidate is never held back, because a leader can hand over only to a candidate that has a node.
-        let lock =
-            kind == .latch
-            ? nil : Admission.Request(isShared ? .sharedLock : .exclusiveLock, at: path, warningAs: recipe)
-        return try await Hold.acquire(
-            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, contendingFor: lock
-        ) { attempt throws(ZooKeeperError) -> Hold? in
+        return try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
+            attempt throws(ZooKeeperError) -> Hold? in
             try await type.init(attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
                 .acquire()
         }

@@ -17,6 +17,8 @@ final class PredecessorWatcher {
     private var listing: (names: Pending<Children>, connection: UInt32)?
     /// The watch on the contender's own node, with the node's data version when the watch was set.
     private var own: (path: String, watch: Watch, version: Int32)?
+    /// The contender's turn among the calls that have waited for a cleanup. It ends when the create has been sent.
+    private var turn: PendingCleanup.Turn?
 
     init(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, report: PositionReport?) {
         self.attempt = attempt
@@ -29,6 +31,13 @@ final class PredecessorWatcher {
     private var client: ZooKeeperClient { attempt.client }
 
     // MARK: - Create
+
+    /// Waits for any ``PendingCleanup`` below the parent. A blocking attempt must then call ``create(_:_:beside:)`` at
+    /// once, because the session's later calls wait for that, so that they keep their order.
+    func awaitCleanup() async throws(ZooKeeperError) {
+        if attempt.isTry { return try await client.awaitCleanup(at: parent) }
+        turn = try await client.awaitTurn(at: parent)
+    }
 
     /// Creates the contender's node and any missing parents, and requests the first listing in the same round trip.
     ///
@@ -50,6 +59,7 @@ final class PredecessorWatcher {
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in shortcuts?.join(line, submit) ?? submit() }
+            turn = nil
             do throws(ZooKeeperError) {
                 try await shortcuts?.awaitReply(to: made)
                 let node = try await made.value()
@@ -170,7 +180,7 @@ final class PredecessorWatcher {
     /// retries after each lost connection until the node is gone or the session has ended.
     func abandon(_ path: String) {
         let waiter = shortcuts?.reset()
-        attempt.cleanUp { client throws(ZooKeeperError) in
+        client.cleanUp(at: parent) { client throws(ZooKeeperError) in
             defer { waiter?.leave(.unknown) }
             do throws(ZooKeeperError) {
                 try await client.delete(path)
@@ -184,7 +194,7 @@ final class PredecessorWatcher {
     /// Deletes in the background the nodes with `id` that a request without a reply may have created below `parents`.
     func abandon(_ id: AttemptID, below parents: [String]) {
         let lateReply = shortcuts?.lateReply
-        attempt.cleanUp { client throws(ZooKeeperError) in
+        client.cleanUp(at: parent) { client throws(ZooKeeperError) in
             if try await lateReply?.deleteNode(with: client) == true { return }
             for parent in parents { try await client.sweep(below: parent, after: id) }
         }

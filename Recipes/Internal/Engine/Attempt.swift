@@ -29,9 +29,6 @@ final class Attempt {
     let isImmediate: Bool
     /// Reports the attempt's events to the client's instruments, if there are any.
     let recipeTrace: RecipeTrace?
-    /// The parent of the attempt's nodes, if it contends for a lock.
-    private var lockPath: String?
-    private var admission: Admission?
     private var hasToldWaiting = false
     /// Whether the reply to one of the attempt's writes was lost. Every error that ends the attempt then says so.
     private var mayHaveWritten = false
@@ -71,12 +68,10 @@ final class Attempt {
     /// - Parameters:
     ///   - patience: with `.once`, as with a timeout of zero, the attempt fails as soon as there is no connection.
     ///   - addsNode: whether the attempt must first wait for any ``PendingCleanup`` at its path.
-    ///   - lock: what the attempt contends for, if ``AdmissionControl`` applies. Its path is the parent of the nodes.
     static func run<R: Sendable>(
         _ source: any SessionSource, at path: String, acl: [ACL] = .clientDefault, by deadline: Deadline = .never,
         patience: BlockingMode = .wait, afterLoss: SessionLossPolicy = .ends, recipeTrace: RecipeTrace? = nil,
-        addsNode: Bool = false, contendingFor lock: Admission.Request? = nil,
-        _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
+        addsNode: Bool = false, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let waits = patience == .wait && !deadline.isImmediate
         var client =
@@ -85,8 +80,7 @@ final class Attempt {
         var mayHaveWritten = false
         while true {
             do throws(ZooKeeperError) {
-                return try await run(
-                    client, at: path, acl: acl, by: deadline, patience, recipeTrace, addsNode, lock, body)
+                return try await run(client, at: path, acl: acl, by: deadline, patience, recipeTrace, addsNode, body)
             } catch {
                 let error = error.afterWrite(if: mayHaveWritten)
                 mayHaveWritten = error.mayHaveWritten
@@ -104,33 +98,19 @@ final class Attempt {
 
     private static func run<R: Sendable>(
         _ client: ZooKeeperClient, at path: String, acl: [ACL], by deadline: Deadline, _ patience: BlockingMode,
-        _ recipeTrace: RecipeTrace?, _ addsNode: Bool, _ lock: Admission.Request?,
+        _ recipeTrace: RecipeTrace?, _ addsNode: Bool,
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> R
     ) async throws(ZooKeeperError) -> R {
         let isImmediate = deadline.isImmediate
         let deadline = patience == .once || isImmediate ? Deadline(whileConnected: client, path: path) : deadline
-        // An attempt is not held back if it must not wait, or if it may have to report a deadlock.
-        let admission: Admission? =
-            if let lock, patience == .wait, !isImmediate, !TaskHolds.mayHoldLock(at: lock.key.path.text, of: client) {
-                try await Admission(lock, for: path, of: client, by: deadline) {
-                    recipeTrace?.record(.waiting, to: client)
-                }
-            } else {
-                nil
-            }
         // If the body succeeds despite a cancellation or the deadline, its result is still returned. A lock that is
         // granted at that moment therefore reaches the caller, which releases it as usual.
         return try await deadline.limit { (expiry: Expiry) async throws(ZooKeeperError) -> R in
             let attempt = Attempt(
                 client, path, acl, isTry: patience == .once, isImmediate: isImmediate, recipeTrace: recipeTrace)
             do throws(ZooKeeperError) {
-                attempt.lockPath = lock?.key.path.text
-                guard let admission else {
-                    if addsNode { try await client.awaitCleanup(at: attempt.lockPath ?? path) }
-                    return try await body(attempt)
-                }
-                (attempt.admission, attempt.hasToldWaiting) = (admission, admission.hasWaited)
-                return try await admission.run { () async throws(ZooKeeperError) in try await body(attempt) }
+                if addsNode { try await client.awaitCleanup(at: path) }
+                return try await body(attempt)
             } catch {
                 let error = error.afterWrite(if: attempt.mayHaveWritten)
                 guard error.code == .cancelled else { throw error }
@@ -274,9 +254,6 @@ final class Attempt {
         return try await armed.wait(upTo: limit, on: client.runtime, whenWoken: path)
     }
 
-    /// Records whether the attempt waits directly behind a lock's holder; see ``Admission/isBehindHolder``.
-    func waits(behindHolder: Bool) { admission?.isBehindHolder.store(behindHolder, ordering: .relaxed) }
-
     /// Removes and returns the attempt's `exists` watch on `path`, if it has one.
     func takeWatch(onExistenceOf path: String) -> Watch? { watches?.take(path, .existence) }
 
@@ -320,9 +297,6 @@ final class Attempt {
             try await client.deleteIfPresent(path)
         }
     }
-
-    /// Removes the attempt's ephemeral nodes in the background; see ``PendingCleanup``.
-    func cleanUp(_ work: @escaping Cleaner.Work) { client.cleanUp(at: lockPath ?? path, work) }
 
     /// Deletes an abandoned ephemeral node in the background, even if the attempt is cancelled.
     func remove(_ node: String) {

@@ -18,7 +18,6 @@ struct Deadline: Sendable {
     let isImmediate: Bool
     /// The call's timeout, or zero if it has none.
     private var timeout = Duration.zero
-    private var start = Instant.start
 
     /// The deadline of calls that have no timeout parameter.
     static let never = Deadline()
@@ -27,11 +26,10 @@ struct Deadline: Sendable {
 
     /// - Parameter timeout: the time from now, or `nil` for no limit.
     init(after timeout: Duration?, on runtime: any ClientRuntime) {
-        let start = timeout == nil ? Instant.start : runtime.now
-        end = timeout.map { .at(start.advanced(by: $0), on: runtime) } ?? .never
+        end = timeout.map { .at(runtime.now.advanced(by: $0), on: runtime) } ?? .never
         isAsked = true
         isImmediate = timeout.map { $0 <= .zero } ?? false
-        (self.start, self.timeout) = (start, timeout ?? .zero)
+        self.timeout = timeout ?? .zero
     }
 
     /// Creates the deadline of a non-blocking attempt, which fails with `connectionLoss` when there is no connection.
@@ -39,11 +37,6 @@ struct Deadline: Sendable {
     /// - Parameter path: the recipe's path, which the error names.
     init(whileConnected client: ZooKeeperClient, path: String) {
         (end, isAsked, isImmediate) = (.disconnection(of: client, path: path), false, false)
-    }
-
-    /// When the call's timeout began, how long it is and when it ends, or `nil` if the call has no timeout.
-    var span: (start: Instant, length: Duration, end: Instant)? {
-        if case .at(let moment, _) = end { (start, timeout, moment) } else { nil }
     }
 
     /// Runs an attempt and cancels it when the deadline passes. The `Expiry` tells the attempt whether a cancellation

@@ -9,27 +9,73 @@ import Synchronization
 /// node as a member, queue behind it, or lose its new node to the old cleanup. On a slow server, abandoned nodes would
 /// also pile up faster than they are deleted.
 final class PendingCleanup: Sendable {
-    /// The pending cleanups of one session.
-    final class Table: Sendable {
-        fileprivate let paths = Mutex<[NodeName: (count: Int, end: OneShot<Void>)]>([:])
+    /// The pending cleanups of one session, and the calls that wait for them.
+    fileprivate final class Table: SessionLocal {
+        struct Entry {
+            var count = 0
+            /// Fires when no cleanup is pending. It is `nil` while that is so.
+            var end: OneShot<Void>?
+            /// The signal that begins each ``Turn``, by its number. The oldest has fired.
+            var turns: [Int: OneShot<Void>] = [:]
+            var oldest = 0
+            var next = 0
+        }
 
-        /// Returns a signal that fires when no cleanup is pending at `path`, or `nil` if that is so now.
-        func end(at path: NodeName) -> OneShot<Void>? { paths.withLock { $0[path]?.end } }
+        let paths = Mutex<[NodeName: Entry]>([:])
+
+        /// Changes the entry of a path, and fires the signal that `change` returns. An entry exists only while it is
+        /// in use.
+        func update(_ path: NodeName, _ change: (inout Entry) -> OneShot<Void>?) {
+            paths.withLock { paths in
+                var entry = paths.removeValue(forKey: path) ?? Entry()
+                defer { if entry.count > 0 || !entry.turns.isEmpty { paths[path] = entry } }
+                return change(&entry)
+            }?.fire(())
+        }
+    }
+
+    /// A call's place among the calls that wait for a cleanup. The next call continues when this object is released.
+    /// Tasks that were all woken at once would send their requests in any order.
+    final class Turn {
+        private let table: Table
+        private let path: NodeName
+        private var number = 0
+        fileprivate let begin = OneShot<Void>()
+
+        fileprivate init(at path: NodeName, in table: Table) {
+            (self.table, self.path) = (table, path)
+            table.update(path) { entry in
+                (number, entry.turns[entry.next]) = (entry.next, begin)
+                entry.next += 1
+                return entry.turns[entry.oldest]
+            }
+        }
+
+        deinit {
+            table.update(path) { entry in
+                entry.turns[number] = nil
+                while entry.oldest < entry.next, entry.turns[entry.oldest] == nil { entry.oldest += 1 }
+                return entry.turns[entry.oldest]
+            }
+        }
     }
 
     private let table: Table
     private let path: NodeName
 
-    init(at path: NodeName, in table: Table) {
+    fileprivate init(at path: NodeName, in table: Table) {
         (self.table, self.path) = (table, path)
-        table.paths.withLock { $0[path, default: (0, OneShot())].count += 1 }
+        table.update(path) { entry in
+            (entry.count, entry.end) = (entry.count + 1, entry.end ?? OneShot())
+            return nil
+        }
     }
 
     deinit {
-        table.paths.withLock { paths in
-            paths[path]?.count -= 1
-            return paths[path]?.count == 0 ? paths.removeValue(forKey: path)?.end : nil
-        }?.fire(())
+        table.update(path) { entry in
+            entry.count -= 1
+            return entry.count == 0 ? entry.end.take() : nil
+        }
     }
 }
 
@@ -40,7 +86,7 @@ extension ZooKeeperClient {
     /// - Returns: a task that ends after the first attempt, or at once if there is no connection.
     @discardableResult
     func cleanUp(at path: String, to action: String? = nil, _ work: @escaping Cleaner.Work) -> Task<Void, Never> {
-        let pending = PendingCleanup(at: NodeName(path), in: locals[AdmissionGates.self].cleanups)
+        let pending = PendingCleanup(at: NodeName(path), in: locals[PendingCleanup.Table.self])
         // The cleaner releases the closure once the work is done or the session is over.
         let marked: Cleaner.Work = { client throws(ZooKeeperError) in
             defer { withExtendedLifetime(pending) {} }
@@ -51,7 +97,27 @@ extension ZooKeeperClient {
 
     /// Waits until the session may add a node at `path`. A timeout or a cancellation ends the wait.
     func awaitCleanup(at path: String) async throws(ZooKeeperError) {
-        let end = locals[AdmissionGates.self].cleanups.end(at: NodeName(path))
+        let end = locals[PendingCleanup.Table.self].paths.withLock { $0[NodeName(path)]?.end }
         do { try await end?.wait() } catch { throw ZooKeeperError(.cancelled) }
+    }
+
+    /// Works like ``awaitCleanup(at:)``, and also waits until the earlier callers have released their turns.
+    ///
+    /// - Returns: the caller's turn, which it must release as soon as it has sent its create; `nil` if no call waits.
+    func awaitTurn(at path: String) async throws(ZooKeeperError) -> PendingCleanup.Turn? {
+        let (table, path) = (locals[PendingCleanup.Table.self], NodeName(path))
+        let (isInUse, end) = table.paths.withLock { paths in paths[path].map { (true, $0.end) } ?? (false, nil) }
+        let turn = isInUse ? PendingCleanup.Turn(at: path, in: table) : nil
+        do {
+            try await turn?.begin.wait()
+            // Cleanups that have begun after this signal do not count. Otherwise each call that is about to time out
+            // would hold back the calls behind it until they are about to time out too.
+            try await end?.wait()
+            // A cancelled create has an unknown outcome, and so would need a cleanup of its own.
+            try Task.checkCancellation()
+        } catch {
+            throw ZooKeeperError(.cancelled)
+        }
+        return turn
     }
 }

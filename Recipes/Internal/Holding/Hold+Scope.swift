@@ -7,25 +7,25 @@ extension Hold {
     /// the session expires, a blocking attempt starts again on an `EnsembleClient`'s next session. A `ZooKeeperClient`
     /// has only one session, so with it the attempt throws `sessionExpired`.
     ///
+    /// The body must wait for any ``PendingCleanup`` at the parents of its nodes.
+    ///
     /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
     static func acquire(
         _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
-        _ patience: BlockingMode, contendingFor lock: Admission.Request? = nil,
-        _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
+        _ patience: BlockingMode, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
     ) async throws(ZooKeeperError) -> Hold? {
         let client = sessions.session
         guard !client.scopes.isClosing else { throw .closing(at: path) }
         guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
             return try await Attempt.run(
-                sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                addsNode: true, contendingFor: lock, body)
+                sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts, body)
         }
         do throws(ZooKeeperError) {
             let hold = try await client.within(RecipeStep(.wait, of: recipe, at: path)) {
                 () async throws(ZooKeeperError) -> Hold? in
                 try await Attempt.run(
                     sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                    recipeTrace: recipeTrace, addsNode: true, contendingFor: lock, body)
+                    recipeTrace: recipeTrace, body)
             }
             if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }
             return hold

@@ -209,15 +209,6 @@ struct LocalLine {
         return .behind(other)
     }
 
-    /// Whether a waiter is known to wait directly behind the holder.
-    func isBehindHolder(_ id: WaiterID) -> Bool {
-        switch entries[id]?.link {
-        case .foreign(_, let holds): holds
-        case .local, .localByNumber: entries[id]?.previous.flatMap { entries[$0] }?.isGranted == true
-        case .unknown, .front, nil: false
-        }
-    }
-
     /// Whether a holder should write a receipt on release: it is first in the queue, and its successor may be outside
     /// this line, where only the servers can notify it.
     ///

@@ -99,10 +99,7 @@ final class LocalWaiter: Sendable {
     ) async throws(ZooKeeperError) -> Bool? {
         while true {
             checkedOn.store(client.connectionNumber, ordering: .relaxed)
-            let (turn, isBehindHolder) = change { line, waiters in
-                (line.turn(of: id) { waiters[$0]?.isWatched ?? false }, line.isBehindHolder(id))
-            }
-            if isBehindHolder { attempt.waits(behindHolder: true) }
+            let turn = change { line, waiters in line.turn(of: id) { waiters[$0]?.isWatched ?? false } }
             if case .behind(let other) = turn { predecessor = predecessor ?? other }
             guard turn == .free || turn == .behindLocalWaiter else { return nil }
             predecessor = nil

@@ -14,7 +14,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
-        return try await call(.itemToTake, waitPolicy, timeoutMessage: timeoutMessage) {
+        return try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> [Item]? in
             try await QueueWaiter(reader: reader).get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await takeNow(upTo: count, snapshot)?.map(\.item)
@@ -24,7 +24,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
 
     /// Claims an item for a consumer; `nil` if the caller does not wait and there is none.
     func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await call(.itemToClaim, waitPolicy, timeoutMessage: timeoutMessage) {
+        try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
             try await QueueWaiter(reader: reader).get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
                 try await claimNow(snapshot)

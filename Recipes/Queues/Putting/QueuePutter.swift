@@ -71,10 +71,7 @@ final class QueuePutter: QueuePart {
             }
             let creates = batch
             do throws(ZooKeeperError) {
-                // Several items may have to wait for room that a later single item does not need.
-                let need: AdmissionGates.Need? =
-                    creates.count > 1 && settings.limit != nil ? nil : .room(limit: settings.limit)
-                let isPut = try await call(need, waitPolicy) { expiry throws(ZooKeeperError) in
+                let isPut = try await call(waitPolicy) { expiry throws(ZooKeeperError) in
                     try await self.put(creates, waits: waitPolicy.waits, expiry)
                 }
                 guard isPut else { return false }

@@ -13,6 +13,8 @@ struct QueueWaiter: QueuePart {
     func get<Value: Sendable>(
         waits: Bool, _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
     ) async throws(ZooKeeperError) -> Value? {
+        // The session may be giving back the item of an interrupted claim, which then keeps its place in the order.
+        if waits { try await client.awaitCleanup(at: nodes.state) }
         if let got = try await getNow(nil) { return got }
         guard waits else { return nil }
         let line = QueueLine(at: nodes.takers, of: self, note: settings.identity)

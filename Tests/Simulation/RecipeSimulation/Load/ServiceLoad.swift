@@ -26,8 +26,8 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
     let turnMilliseconds: Int64
     /// How often a request comes with another that has a tenth of the timeout. Most of those fail, and none is judged.
     let hastyPerMille: Int64
-    /// If the batch job's turns outlast the timeout, they end at the multiples of this time. No request then has a
-    /// longer timeout, and only those are judged that arrive late enough in a turn.
+    /// If the batch job's turns outlast the timeout, they end at the multiples of this time. Only those requests
+    /// are then judged that arrive late enough in a turn.
     let slowTurnMilliseconds: Int64?
 
     /// Any 16 consecutive seeds cover every recipe with every disturbance.
@@ -40,8 +40,7 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
         turnMilliseconds = timeoutMilliseconds * random.between(20...85) / 100
         hastyPerMille = random.chance(perMille: 500) ? 0 : random.between(100...1_000)
         let isSlow = random.chance(perMille: 250) && recipe != .queue
-        // A client cannot recognise a slow holder from behind another client's more patient calls; see RecipeCosts.md.
-        handlers = isSlow ? 1 : count
+        handlers = count
         gapMilliseconds = Int64(handlers) * gap
         slowTurnMilliseconds = isSlow ? timeoutMilliseconds * random.between(120...200) / 100 : nil
     }
@@ -51,7 +50,7 @@ package struct ServiceLoad: Sendable, CustomStringConvertible {
         slowTurnMilliseconds.map { $0 - milliseconds % $0 <= timeoutMilliseconds * 7 / 10 } ?? true
     }
 
-    var longTimeoutMilliseconds: Int64 { (slowTurnMilliseconds == nil ? 3 : 1) * timeoutMilliseconds }
+    var longTimeoutMilliseconds: Int64 { 3 * timeoutMilliseconds }
 
     /// The disturbances that hit the servers. The clients cause the other two.
     var faults: FaultPlan {

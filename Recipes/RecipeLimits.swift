@@ -109,6 +109,11 @@ package enum RecipeLimits {
         beyond: "The session clears this cache. The next use of each path costs an extra request.",
         reason: "Paths that are used only once would accumulate in memory.")
 
+    package static let timeouts = Limit(
+        "calls of one client that time out at one path within a second", 8, .times,
+        beyond: "The client warns about the lock, semaphore or full queue, at most once a minute.",
+        reason: "A call that times out costs the servers as much as one that succeeds.")
+
     package static let providedParents = Limit(
         "missing parents that are created in one round trip", 16, .nodes,
         beyond: "They are created one by one.",
@@ -258,7 +263,7 @@ package enum RecipeLimits {
         ),
         (
             "Locks and semaphores",
-            [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, providedParents]
+            [multiLockMembers, permits, lockDelay, listedContenders, attempts, knownNodes, timeouts, providedParents]
         ),
         ("Configuration", [history, deletedRevisions, publications, backup, refusalReason, nesting]),
         (

@@ -86,7 +86,8 @@ public struct DistributedLock: Sendable {
     ///   - body: runs while the lock is held. The grant has the fencing token.
     /// - Throws: the body's error, or `holdLost` if the lock was lost before the body ended, with the body's error as
     ///   its cause. If the lock cannot be acquired, the call throws `deadlineExceeded`, `cancelled`, `sessionExpired`,
-    ///   `selfDeadlock` or the error of a failed request.
+    ///   `selfDeadlock` or the error of a failed request. It throws `throttled` if the client's option
+    ///   `maximumWaitersPerPath` allows no further call to wait.
     public func withLock<R>(
         timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
@@ -133,7 +134,7 @@ public struct DistributedLock: Sendable {
             return grant
         }
         return try await acquire(
-            .init(after: timeout, on: sessions.runtime), report: onPosition.map { PositionReport($0) })
+            .init(after: timeout, on: sessions.runtime), isLimited: true, report: onPosition.map { PositionReport($0) })
     }
 
     /// Waits for the lock until `deadline`.
@@ -167,17 +168,19 @@ public struct DistributedLock: Sendable {
 
     // MARK: - Private
 
+    /// - Parameter isLimited: whether the client's option `maximumWaitersPerPath` applies. Other recipes pass `false`.
     func acquire(
-        _ deadline: Deadline, report: PositionReport? = nil
+        _ deadline: Deadline, isLimited: Bool, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> LockGrant {
-        guard let hold = try await hold(patience: .wait, deadline: deadline, report: report) else {
+        guard let hold = try await hold(patience: .wait, deadline: deadline, isLimited: isLimited, report: report)
+        else {
             preconditionFailure("an attempt that waits ended without a hold and without an error")
         }
         return LockGrant(hold)
     }
 
     private func hold(
-        patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil
+        patience: BlockingMode, deadline: Deadline, isLimited: Bool = false, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
         if let lockDelay, firstCome != nil || !(.zero...HoldMarker.delayLimit).contains(lockDelay) {
             throw ZooKeeperError(
@@ -185,9 +188,12 @@ public struct DistributedLock: Sendable {
                 message: "a lock delay needs a fair lock, and must be at most \(HoldMarker.delayLimit)"
             )
         }
-        if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock") }
+        if let firstCome {
+            return try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock", isLimited: isLimited)
+        }
         return try await queue.acquire(
-            .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock")
+            .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock",
+            isLimited: isLimited)
     }
 
     /// The enclosing scope in which the calling task already holds this lock, if the lock is reentrant.

@@ -128,8 +128,9 @@ public struct MultiLock: Sendable {
         for (member, next) in zip(members, members.dropFirst()) where member.path.isSameNode(as: next.path) {
             throw ZooKeeperError(.badArguments, path: member.path, message: "the same lock is named twice")
         }
-        return try await Hold.acquire("locks", from: sessions, at: first.path, acl: acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
+        return try await Hold.acquire(
+            "locks", from: sessions, at: first.path, acl: acl, by: deadline, patience, countingAt: members.map(\.path)
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             let queue = MultiLockContender(attempt, members, identity: Array(identity.utf8), report: report)
             guard let first = try await queue.run() else { return nil }
             let hold = Hold(

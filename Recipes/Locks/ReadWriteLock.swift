@@ -242,7 +242,7 @@ public struct ReadWriteLock: Sendable {
                 kind, isShared: isShared, patience: patience,
                 deadline: patience == .once ? .never : .init(after: timeout, on: contenders.sessions.runtime),
                 report: onPosition.map { PositionReport($0) },
-                as: kind == .read || isShared == true ? "read lock" : "write lock")
+                as: kind == .read || isShared == true ? "read lock" : "write lock", isLimited: true)
         else { throw ZooKeeperError.timeout(at: contenders.path) }
         return LockGrant(hold)
     }

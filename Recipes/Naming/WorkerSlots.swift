@@ -91,7 +91,7 @@ public struct WorkerSlots: Sendable {
         if let slot = try await take(by: deadline, isTry ? .once : .wait, waits: false) { return slot }
         if isTry { throw ZooKeeperError.timeout(at: path) }
         // Only the first waiter in the queue watches the numbers, so that a freed number wakes one client.
-        let turn = try await queue.acquire(deadline)
+        let turn = try await queue.acquire(deadline, isLimited: false)
         do {
             guard let slot = try await take(by: deadline, .wait, waits: true) else {
                 preconditionFailure("an attempt that waits ended without a number and without an error")

@@ -185,7 +185,7 @@ public struct Partitioner: Sendable {
             sessions, at: path + PartitionerChild.shares.suffix + "/" + share, identity: member, acl: acl)
         let result = await Scope.run {
             while true {
-                let grant = try await lock.acquire()
+                let grant = try await lock.acquire(.never, isLimited: false)
                 // After a loss, the next acquire waits for a connection, or throws if the session is over.
                 _ = try await grant.hold.scopeUnlessLost {
                     try await body(Share(name: share, grant: grant))

@@ -50,6 +50,11 @@ final class QueueSessions<Item: QueueItem>: Sendable {
                 try await core.putter.put(&rest, prefix: prefix, waitPolicy) ? () : nil
             }
         } catch {
+            if timeout.map({ $0 > .zero }) == true {
+                TimeoutWarning.check(
+                    error, of: "queue", at: settings.path, present.withLock { $0.client },
+                    causes: "either the consumers are slow, or too many items are put")
+            }
             // Earlier batches stay in the queue.
             throw error.afterWrite(if: rest.count < items.count)
         }

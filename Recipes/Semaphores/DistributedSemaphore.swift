@@ -199,8 +199,9 @@ public struct DistributedSemaphore: Sendable {
             throw ZooKeeperError(
                 .badArguments, path: plan.path, message: "invalid number of leases: \(permits) (the limit is \(most))")
         }
-        return try await Hold.acquire("semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
+        return try await Hold.acquire(
+            "semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience, countingAt: [plan.path]
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             guard let leases = try await SemaphoreContender(attempt, plan, permits: permits, report: report).run()
             else { return nil }
             let hold = Hold(

@@ -43,11 +43,14 @@ struct FirstComeLock: Sendable {
     }
 
     /// Waits for the lock. Returns `nil` only if `patience` is `.once` and the lock is taken.
+    ///
+    /// - Parameter isLimited: whether the client's option `maximumWaitersPerPath` applies.
     func acquire(
-        patience: BlockingMode, deadline: Deadline, as recipe: String
+        patience: BlockingMode, deadline: Deadline, as recipe: String, isLimited: Bool = false
     ) async throws(ZooKeeperError) -> Hold? {
-        try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
+        try await Hold.acquire(
+            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, countingAt: isLimited ? [path] : []
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             guard let claim = try await compete(attempt) else { return nil }
             let hold = Hold(
                 client: attempt.client, parent: path, path: lockPath, token: FencingToken(claim.parent.mzxid),

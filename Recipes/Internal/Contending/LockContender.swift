@@ -295,15 +295,17 @@ extension Contenders {
     ///   - isShared: whether the contender may hold together with readers; by default `kind` decides.
     ///   - delay: how long the next holder must wait if this hold ends without a release.
     ///   - recipe: the recipe's name in the client's instruments, or `nil` to report nothing.
+    ///   - isLimited: whether the client's option `maximumWaitersPerPath` applies.
     /// - Cost: one round trip without contention, and one more to set watches with contention.
     func acquire(
         _ kind: ContenderKind, isShared: Bool? = nil, patience: BlockingMode, deadline: Deadline,
-        delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?,
+        delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?, isLimited: Bool = false,
         using type: LockContender.Type = LockContender.self
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared
-        return try await Hold.acquire(recipe, from: sessions, at: path, acl: acl, by: deadline, patience) {
-            attempt throws(ZooKeeperError) -> Hold? in
+        return try await Hold.acquire(
+            recipe, from: sessions, at: path, acl: acl, by: deadline, patience, countingAt: isLimited ? [path] : []
+        ) { attempt throws(ZooKeeperError) -> Hold? in
             try await type.init(attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
                 .acquire()
         }

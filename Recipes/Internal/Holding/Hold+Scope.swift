@@ -3,38 +3,6 @@ import ConclaveCore
 import ConclaveSystem
 
 extension Hold {
-    /// Runs `body`, which competes for a hold, in an ``Attempt``, and reports the wait to the client's instruments. If
-    /// the session expires, a blocking attempt starts again on an `EnsembleClient`'s next session. A `ZooKeeperClient`
-    /// has only one session, so with it the attempt throws `sessionExpired`.
-    ///
-    /// The body must wait for any ``PendingCleanup`` at the parents of its nodes.
-    ///
-    /// - Parameter recipe: the recipe's name in the instruments, or `nil` for an internal hold that is not reported.
-    static func acquire(
-        _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
-        _ patience: BlockingMode, _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
-    ) async throws(ZooKeeperError) -> Hold? {
-        let client = sessions.session
-        guard !client.scopes.isClosing else { throw .closing(at: path) }
-        guard let recipe, let recipeTrace = RecipeTrace(recipe, at: path, by: client) else {
-            return try await Attempt.run(
-                sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts, body)
-        }
-        do throws(ZooKeeperError) {
-            let hold = try await client.within(RecipeStep(.wait, of: recipe, at: path)) {
-                () async throws(ZooKeeperError) -> Hold? in
-                try await Attempt.run(
-                    sessions, at: path, acl: acl, by: deadline, patience: patience, afterLoss: .restarts,
-                    recipeTrace: recipeTrace, body)
-            }
-            if hold == nil { recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: "others hold", to: client) }
-            return hold
-        } catch {
-            recipeTrace.record(.gaveUp, since: recipeTrace.start, reason: error.message, to: client)
-            throw error
-        }
-    }
-
     /// Runs the body, cancels it if the hold is lost, and releases the hold after the body has ended.
     ///
     /// - Parameter isNested: whether this is an inner scope of a reentrant lock, for which ``join()`` was called.

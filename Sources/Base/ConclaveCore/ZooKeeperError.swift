@@ -152,7 +152,8 @@ extension ZooKeeperError.Code {
     public static let saslRequired = Self(rawValue: -124)
     /// A hard quota would be exceeded.
     public static let quotaExceeded = Self(rawValue: -125)
-    /// The server shed the request because it had waited too long.
+    /// The call was refused and has had no effect. Either the server shed a request that had waited too long, or the
+    /// client is at one of its limits, such as the option `maximumWaitersPerPath`.
     public static let throttled = Self(rawValue: -127)
 
     // The following codes describe local failures and are never sent. They are positive, which no protocol code is.

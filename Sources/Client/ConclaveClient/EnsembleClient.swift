@@ -37,6 +37,7 @@ public final class EnsembleClient: SessionSource {
     private let runtime: @Sendable () -> any ClientRuntime
     /// The session file, which stays locked across all sessions of this client.
     private let sessionFile: SessionFile?
+    private let waiterLimit: WaiterLimit?
     private let state: Mutex<State>
 
     /// Creates a client without waiting. It does not contact the servers yet, except to close a session that a dead
@@ -66,6 +67,7 @@ public final class EnsembleClient: SessionSource {
         options.tls?.loaded = source
         self.servers = servers
         self.runtime = runtime
+        waiterLimit = WaiterLimit(options)
         sessionFile = try options.sessionFile.map { path throws(ZooKeeperError) in
             // An embedded ensemble stays the same ensemble when a deployment changes its members.
             try SessionFile(path, servers: options.replica == nil ? servers : "embedded")
@@ -85,7 +87,8 @@ public final class EnsembleClient: SessionSource {
             do throws(ZooKeeperError) {
                 session = try ZooKeeperClient(
                     connectingTo: servers, options: state.options, on: runtime(),
-                    isInOutage: state.session?.driver.endedInRecentOutage ?? false, sharedFile: sessionFile)
+                    isInOutage: state.session?.driver.endedInRecentOutage ?? false, sharedFile: sessionFile,
+                    sharedLimit: waiterLimit)
             } catch {
                 preconditionFailure("the connect string and options were already validated: \(error)")
             }

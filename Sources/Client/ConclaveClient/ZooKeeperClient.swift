@@ -39,6 +39,9 @@ public final class ZooKeeperClient: Sendable {
     /// Per-session storage for recipes.
     package let locals = SessionLocals()
 
+    /// The limit for the calls that wait at a lock or a semaphore, if the options set one.
+    package let waiterLimit: WaiterLimit?
+
     /// The servers and options that another client needs in order to connect to this session.
     package let access: SessionAccess
 
@@ -53,14 +56,16 @@ public final class ZooKeeperClient: Sendable {
     /// - Parameters:
     ///   - isInOutage: whether the servers are already known to be unreachable.
     ///   - sharedFile: the session file, if the caller keeps it locked across successive sessions.
+    ///   - sharedLimit: the count of waiting calls, if those calls continue across successive sessions.
     package init(
         connectingTo servers: String, options: Options, on runtime: any ClientRuntime, isInOutage: Bool = false,
-        sharedFile: SessionFile? = nil
+        sharedFile: SessionFile? = nil, sharedLimit: WaiterLimit? = nil
     ) throws(ZooKeeperError) {
         var ownFile: SessionFile?
         if sharedFile == nil, let path = options.sessionFile { ownFile = try SessionFile(path, servers: servers) }
         driver = try SessionDriver(options, servers: servers, runtime: runtime, sessionFile: sharedFile ?? ownFile)
         self.ownFile = ownFile
+        waiterLimit = sharedLimit ?? WaiterLimit(options)
         access = SessionAccess(servers: servers, options: options)
         ownFile?.endPredecessor(through: access, resumed: options.resume)
         if isInOutage { driver.beginOutage() }

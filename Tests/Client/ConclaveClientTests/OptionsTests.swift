@@ -23,7 +23,7 @@ struct OptionsTests {
         #expect("\(Options(connectTimeout: .seconds(15)))" == "\(Options())")
     }
 
-    @Test("The full initialiser and the four newer setters together change every client option from its default")
+    @Test("The full initialiser and the newer setters together change every client option from its default")
     func complete() {
         var options = Options(
             tls: .init(), sessionTimeout: .seconds(1), connectTimeout: .seconds(2),
@@ -34,6 +34,7 @@ struct OptionsTests {
             resume: SessionTicket(session: .none, password: []), instruments: ClientRecorder())
         // Released initialisers keep their signatures.
         options.sessionFile = "/run/shop/session"
+        options.maximumWaitersPerPath = 9
         options.pingsOften = true
         options.replica = ReplicaHooks(isReady: { true }, loginEnded: { _ in }, warn: nil)
         options.awaitsFirstQuorum = true

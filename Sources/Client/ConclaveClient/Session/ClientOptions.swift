@@ -75,6 +75,17 @@ extension ZooKeeperClient {
         public var requestTimeout: Duration?
         /// The maximum number of pending calls. Further calls fail with `throttled`. The default is 100,000.
         public var maximumPendingRequests: Int = Limits.clientRequests.value
+        /// The maximum number of this client's calls that may wait at one lock, read/write lock or semaphore. It must be
+        /// positive. By default there is no limit.
+        ///
+        /// A further call throws `throttled` at once. It sends nothing, so its outcome is known. The accepted calls
+        /// keep their order. Set this for a lock that can get more calls than it can serve within their timeouts,
+        /// because each call that times out costs the servers as much as one that succeeds.
+        ///
+        /// A call counts from its start until it holds or fails, even if the lock is free. A multi-lock counts at each
+        /// of its paths. Holders do not count, and neither do calls that only try, such as `tryWithLock`. Elections,
+        /// queues and the locks inside other recipes are exempt.
+        public var maximumWaitersPerPath: Int?
         /// An existing session to resume instead of creating a new one.
         public var resume: SessionTicket?
         /// The path of a file that lets a restarted process close its dead predecessor's session immediately, which
@@ -179,6 +190,7 @@ extension ZooKeeperClient {
             guard maximumAnswerBytes >= 65_536 else { throw Self.problem("maximumAnswerBytes is below 65,536") }
             guard maximumUnreadEventBytes >= 0 else { throw Self.problem("maximumUnreadEventBytes is negative") }
             guard maximumPendingRequests > 0 else { throw Self.problem("maximumPendingRequests is not positive") }
+            guard maximumWaitersPerPath ?? 1 > 0 else { throw Self.problem("maximumWaitersPerPath is not positive") }
             guard credentials.count <= SessionCredential.limit else {
                 throw Self.problem("more than \(SessionCredential.limit) credentials")
             }

@@ -62,7 +62,7 @@ struct WaiterPositionTests {
                 if position.ahead == 1 { moved.fire(()) }
             }
             let third = startTask { [other = try await live.connect()] in
-                try await DistributedLock(other, at: live.path).acquire(.never, report: report)
+                try await DistributedLock(other, at: live.path).acquire(.never, isLimited: true, report: report)
             }
             try await queued.wait()
             // Nothing wakes the third one when the first goes: it looks by itself.

@@ -155,7 +155,8 @@ public struct Agreement<Change: QueueItem>: Sendable {
     /// - Parameters:
     ///   - name: the participant's name, which must not be empty or contain `/`.
     ///   - participant: the implementation of the steps.
-    ///   - identity: the name under which other clients see this process, such as a host name.
+    ///   - identity: the name under which other clients see this process. The default is the host name and the process
+    ///     id.
     ///   - timeLimit: a step that runs longer is cancelled, and counts as failed once it returns.
     ///   - concurrency: how many changes are processed at a time, oldest first.
     ///   - retries: the backoff before a failed `commit` or `abort` is called again.
@@ -164,7 +165,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
     /// - Throws: the error that ended the session, if no new session follows; `noAuth`; `badArguments`; a step's error
     ///   once `retries` are used up.
     public func participate(
-        as name: String, _ participant: some AgreementParticipant<Change>, identity: String = "",
+        as name: String, _ participant: some AgreementParticipant<Change>, identity: String? = nil,
         timeLimit: Duration? = nil, concurrency: Int = 64,
         retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
     ) async throws {
@@ -195,14 +196,14 @@ public struct Agreement<Change: QueueItem>: Sendable {
         }
     }
 
-    /// Takes part in every change proposed to this name, with an empty identity and no time limit for steps.
+    /// Takes part in every change proposed to this name, with the default identity and no time limit for steps.
     @_disfavoredOverload
     public func participate(
         as name: String, _ participant: some AgreementParticipant<Change>, concurrency: Int = 64,
         retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
     ) async throws {
         try await participate(
-            as: name, participant, identity: "", concurrency: concurrency, retries: retries, until: end)
+            as: name, participant, identity: nil, concurrency: concurrency, retries: retries, until: end)
     }
 
     /// Syncs, so that `body` sees the latest state of the change, and runs `body`. Retries after lost connections and

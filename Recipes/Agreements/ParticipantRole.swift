@@ -22,7 +22,7 @@ struct ParticipantRole: Sendable {
     }
 
     let name: String
-    let identity: String
+    let identity: String?
     let timeLimit: Duration?
     let concurrency: Int
     let retries: RestartPolicy

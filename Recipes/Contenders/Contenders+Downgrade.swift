@@ -14,7 +14,7 @@ extension Contenders {
         // Keep the old token. A new one would exceed the tokens of the waiting writers, which are granted later.
         let new = try await old.change(
             to: HeldNode(parent: path, path: newPath, isShared: true),
-            by: .create(newPath, identity, mode: .ephemeral, acl: acl))
+            by: .create(newPath, identity(on: old.client), mode: .ephemeral, acl: acl))
         return grant.hold === new ? grant : LockGrant(new)
     }
 

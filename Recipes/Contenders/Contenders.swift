@@ -9,7 +9,7 @@ public import ConclaveCore
 public struct Contenders: Sendable {
     let sessions: any SessionSource
     let path: String
-    let identity: [UInt8]
+    private let givenIdentity: String?
     let acl: [ACL]
 
     /// The default limit of ``list(limit:)``.
@@ -20,12 +20,16 @@ public struct Contenders: Sendable {
         self.init(client, at: path, identity: "", acl: .clientDefault)
     }
 
-    init(_ sessions: any SessionSource, at path: String, identity: String, acl: [ACL]) {
+    /// - Parameter identity: the data of a contender's node, or `nil` for the host name and the process id.
+    init(_ sessions: any SessionSource, at path: String, identity: String?, acl: [ACL]) {
         self.sessions = sessions
         self.path = path
-        self.identity = Array(identity.utf8)
+        givenIdentity = identity
         self.acl = acl
     }
+
+    /// Returns the data of a contender's node.
+    func identity(on client: ZooKeeperClient) -> [UInt8] { client.nodeData(forIdentity: givenIdentity) }
 
     /// Returns the holders and waiters in the order in which they will hold. The list is empty if the path does not
     /// exist.

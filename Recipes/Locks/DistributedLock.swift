@@ -55,13 +55,13 @@ public struct DistributedLock: Sendable {
     ///   - client: the session that contends.
     ///   - path: the node below which contenders queue. Do not use it for anything else.
     ///   - order: which waiter is next. All clients of one path must use the same order, or `badArguments` is thrown.
-    ///   - identity: what others see in ``contenders(limit:)``, such as a host name.
+    ///   - identity: what others see in ``contenders(limit:)``. The default is the host name and the process id.
     ///   - isReentrant: whether nested scopes share one hold.
     ///   - lockDelay: how long the next holder waits if a hold acquired here ends without a release. It requires the
     ///     fair order, and is at most an hour.
     ///   - acl: the access control list of the nodes that this lock creates.
     public init(
-        _ client: any SessionSource, at path: String, order: Order = .fair, identity: String = "",
+        _ client: any SessionSource, at path: String, order: Order = .fair, identity: String? = nil,
         isReentrant: Bool = false, lockDelay: Duration? = nil, acl: [ACL] = .clientDefault
     ) {
         self.isReentrant = isReentrant

@@ -40,11 +40,11 @@ public struct MultiLock: Sendable {
 
     let sessions: any SessionSource
     private let members: [Member]
-    private let identity: String
+    private let identity: String?
     private let acl: [ACL]
 
     /// Creates a multi-lock of exclusive locks at `paths`; see ``init(_:_:identity:acl:)``.
-    public init(_ client: any SessionSource, at paths: [String], identity: String = "", acl: [ACL] = .clientDefault) {
+    public init(_ client: any SessionSource, at paths: [String], identity: String? = nil, acl: [ACL] = .clientDefault) {
         self.init(client, paths.map { .lock($0) }, identity: identity, acl: acl)
     }
 
@@ -53,9 +53,10 @@ public struct MultiLock: Sendable {
     /// - Parameters:
     ///   - client: the session that contends.
     ///   - members: 1 to 1,000 locks in any order, no path twice.
-    ///   - identity: what others see in the contenders' lists.
+    ///   - identity: what others see in the contenders' lists. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that are created.
-    public init(_ client: any SessionSource, _ members: [Member], identity: String = "", acl: [ACL] = .clientDefault) {
+    public init(_ client: any SessionSource, _ members: [Member], identity: String? = nil, acl: [ACL] = .clientDefault)
+    {
         sessions = client
         self.members = members.sorted { NodePath($0.path) < NodePath($1.path) }
         self.identity = identity
@@ -131,7 +132,8 @@ public struct MultiLock: Sendable {
         return try await Hold.acquire(
             "locks", from: sessions, at: first.path, acl: acl, by: deadline, patience, countingAt: members.map(\.path)
         ) { attempt throws(ZooKeeperError) -> Hold? in
-            let queue = MultiLockContender(attempt, members, identity: Array(identity.utf8), report: report)
+            let data = attempt.client.nodeData(forIdentity: identity)
+            let queue = MultiLockContender(attempt, members, identity: data, report: report)
             guard let first = try await queue.run() else { return nil }
             let hold = Hold(
                 client: attempt.client, nodes: first.nodes, token: FencingToken(first.czxid),

@@ -23,9 +23,9 @@ public struct ReadWriteLock: Sendable {
     /// - Parameters:
     ///   - client: the session that contends.
     ///   - path: the node below which contenders queue. Do not use it for anything else.
-    ///   - identity: what others see in ``contenders(limit:)``.
+    ///   - identity: what others see in ``contenders(limit:)``. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that this lock creates.
-    public init(_ client: any SessionSource, at path: String, identity: String = "", acl: [ACL] = .clientDefault) {
+    public init(_ client: any SessionSource, at path: String, identity: String? = nil, acl: [ACL] = .clientDefault) {
         contenders = Contenders(client, at: path, identity: identity, acl: acl)
     }
 

@@ -29,7 +29,7 @@ public struct WorkerSlots: Sendable {
     public struct Holder: Hashable, Sendable {
         /// The worker number.
         public let number: Int
-        /// The identity that the worker gave, such as a host name.
+        /// The identity that the worker gave, or else its host name and process id.
         public let identity: String
         /// The worker's session.
         public let session: SessionID
@@ -42,7 +42,7 @@ public struct WorkerSlots: Sendable {
     let sessions: any SessionSource
     private let path: String
     private let count: Int
-    private let identity: String
+    private let identity: String?
     private let acl: [ACL]
     private let queue: DistributedLock
 
@@ -53,10 +53,11 @@ public struct WorkerSlots: Sendable {
     ///   - path: the recipe's node, which must not be used for anything else.
     ///   - count: how many numbers there are, at least 1. Clients may give different counts, and each takes only
     ///     numbers below its own count.
-    ///   - identity: the name that ``holders()`` shows for this worker, such as a host name.
+    ///   - identity: the name that ``holders()`` shows for this worker. The default is the host name and the process
+    ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
-        _ client: any SessionSource, at path: String, count: Int, identity: String = "", acl: [ACL] = .clientDefault
+        _ client: any SessionSource, at path: String, count: Int, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         sessions = client
         self.path = path
@@ -233,7 +234,7 @@ public struct WorkerSlots: Sendable {
         do throws(ZooKeeperError) {
             let results = try await attempt.client.transaction([
                 .setData(slotsPath, [], version: parentVersion),
-                .create(node, Array(identity.utf8), mode: .ephemeral, acl: acl),
+                .create(node, attempt.client.nodeData(forIdentity: identity), mode: .ephemeral, acl: acl),
             ])
             guard case .dataSet(let stat)? = results.first else {
                 throw ZooKeeperError(.protocolViolation, path: node, message: "the transaction's answer is incomplete")

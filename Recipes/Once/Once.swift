@@ -34,9 +34,9 @@ public struct Once: Sendable {
     /// - Parameters:
     ///   - client: the session that waits and works.
     ///   - path: the node reserved for this piece of work. Give each version of a migration its own path.
-    ///   - identity: what others see of this process, such as a host name.
+    ///   - identity: what others see of this process. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that are created.
-    public init(_ client: any SessionSource, at path: String, identity: String = "", acl: [ACL] = .clientDefault) {
+    public init(_ client: any SessionSource, at path: String, identity: String? = nil, acl: [ACL] = .clientDefault) {
         self.path = path
         runners = Contenders(client, at: Self.runnersPath(path), identity: identity, acl: acl)
     }
@@ -112,7 +112,7 @@ public struct Once: Sendable {
         try await hold.client.runToEnd { () async throws(ZooKeeperError) in
             try await Attempt(hold.client, path).repeating { () throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
-                    _ = try await hold.guarded([.create(donePath, runners.identity, acl: runners.acl)])
+                    _ = try await hold.guarded([.create(donePath, runners.identity(on: hold.client), acl: runners.acl)])
                 } catch let error where error.code == .nodeExists {
                     // An earlier try, whose reply was lost, has already created the record.
                 }

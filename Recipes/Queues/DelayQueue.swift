@@ -28,17 +28,19 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
     ///   - limit: the maximum number of items, including those that are claimed or not yet due; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
-    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
+    ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
-        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5, identity: String = "",
+        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5, identity: String? = nil,
         acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
             client,
             QueueSettings(
                 path: path, ordering: .due, layout: .curator, limit: limit.map { max(1, $0) },
-                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity, acl: acl))
+                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity ?? client.runtime.processIdentity,
+                acl: acl))
     }
 
     /// Puts an item that can be taken after a delay. Waits while the queue is full.

@@ -46,17 +46,19 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     ///   - limit: the maximum number of items, including claimed items; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts.
-    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
+    ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
-        layout: QueueLayout = .zooKeeper, identity: String = "", acl: [ACL] = .clientDefault
+        layout: QueueLayout = .zooKeeper, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
             client,
             QueueSettings(
                 path: path, ordering: .arrival, layout: layout, limit: limit.map { max(1, $0) },
-                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity, acl: acl))
+                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity ?? client.runtime.processIdentity,
+                acl: acl))
     }
 
     // MARK: - Putting

@@ -32,17 +32,19 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts: as Curator does, or as kazoo does, which allows
     ///     priorities from 0 to 999.
-    ///   - identity: the name under which other clients see this consumer, such as a host name.
+    ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
+    ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
-        layout: QueueLayout = .curator, identity: String = "", acl: [ACL] = .clientDefault
+        layout: QueueLayout = .curator, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
             client,
             QueueSettings(
                 path: path, ordering: .priority, layout: layout, limit: limit.map { max(1, $0) },
-                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity, acl: acl))
+                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity ?? client.runtime.processIdentity,
+                acl: acl))
     }
 
     /// Puts an item behind those of the same priority. Waits while the queue is full.

@@ -68,12 +68,13 @@ public struct Schedule: Sendable {
     ///     job has returned.
     ///   - handOverAfter: the number of consecutive failures after which this process hands over to a standby; `nil`
     ///     for never.
-    ///   - identity: the name under which other clients see this process, such as a host name.
+    ///   - identity: the name under which other clients see this process. The default is the host name and the process
+    ///     id.
     ///   - acl: the access control list of the nodes that are created.
     public init(
         _ client: any SessionSource, at path: String, _ timetable: Timetable, missed: Missed = .join,
         overrun: Overrun = .delay, attempts: Int = 1, timeLimit: Duration? = nil, handOverAfter: Int? = 3,
-        identity: String = "", acl: [ACL] = .clientDefault
+        identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         self.timeLimit = timeLimit
         self.handOverAfter = handOverAfter
@@ -86,7 +87,7 @@ public struct Schedule: Sendable {
     @_disfavoredOverload
     public init(
         _ client: any SessionSource, at path: String, _ timetable: Timetable, missed: Missed = .join,
-        overrun: Overrun = .delay, attempts: Int = 1, identity: String = "", acl: [ACL] = .clientDefault
+        overrun: Overrun = .delay, attempts: Int = 1, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         self.init(
             client, at: path, timetable, missed: missed, overrun: overrun, attempts: attempts, timeLimit: nil,

@@ -7,18 +7,19 @@ package struct ScheduleRules: Sendable {
     let missed: Schedule.Missed
     let overrun: Schedule.Overrun
     let attempts: Int
-    let identity: String
+    /// The name in the records of runs. If the user has given none, the scheduler sets its process's identity.
+    var identity: String?
     /// The timetable stored in the schedule's state, if it differs from `timetable` and this process can parse it.
     package var former: Timetable?
 
     package init(
-        _ timetable: Timetable, missed: Schedule.Missed, overrun: Schedule.Overrun, attempts: Int, identity: String
+        _ timetable: Timetable, missed: Schedule.Missed, overrun: Schedule.Overrun, attempts: Int, identity: String?
     ) {
         self.timetable = timetable
         self.missed = missed
         self.overrun = overrun
         self.attempts = attempts
-        self.identity = identity.asRemark
+        self.identity = identity?.asRemark
     }
 
     /// How many milliseconds late a run may begin.
@@ -199,7 +200,7 @@ package struct ScheduleState: Equatable, NodeRecord {
     ) -> Schedule.Record {
         let record = Schedule.Record(
             firstDueMilliseconds: times.lowerBound, dueMilliseconds: times.upperBound, attempt: attempt,
-            identity: rules.identity, outcome: reason == nil ? .running : .skipped, reason: reason?.rawValue,
+            identity: rules.identity ?? "", outcome: reason == nil ? .running : .skipped, reason: reason?.rawValue,
             request: request)
         runs = runs.suffix(RecipeLimits.keptRuns.value - 1) + [record]
         if request == nil, attempt <= 1 {

@@ -99,9 +99,10 @@ struct Scheduler: Sendable {
         }
     }
 
-    /// Returns this scheduler's rules, adding the stored timetable as `former` if it differs.
+    /// Returns this scheduler's rules with its identity, adding the stored timetable as `former` if it differs.
     private func rules(for state: ScheduleState) -> ScheduleRules {
         var rules = schedule.rules
+        rules.identity = rules.identity ?? hold.client.runtime.processIdentity
         guard !state.timetable.isEmpty, state.timetable != rules.timetable.description else { return rules }
         // If the former timetable cannot be parsed, only its first overdue time, `state.next`, is handled.
         rules.former = try? Timetable(state.timetable)

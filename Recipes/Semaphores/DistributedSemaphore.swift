@@ -35,12 +35,12 @@ public struct DistributedSemaphore: Sendable {
     ///   - client: the session that contends.
     ///   - path: the node reserved for the queue and the leases. It is created when it is first needed.
     ///   - limit: how many leases there are; every client of the path must give the same number.
-    ///   - identity: what others see in ``contenders(limit:)``.
+    ///   - identity: what others see in ``contenders(limit:)``. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that this semaphore creates.
     public init(
-        _ client: any SessionSource, at path: String, limit: Int, identity: String = "", acl: [ACL] = .clientDefault
+        _ client: any SessionSource, at path: String, limit: Int, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
-        self.init(client, SemaphorePlan(path: path, limit: .fixed(limit), identity: Array(identity.utf8), acl: acl))
+        self.init(client, SemaphorePlan(path: path, limit: .fixed(limit), identity: identity, acl: acl))
     }
 
     /// A semaphore whose limit is in a node and can be changed at any time.
@@ -50,14 +50,14 @@ public struct DistributedSemaphore: Sendable {
     ///   - path: the node reserved for the queue and the leases.
     ///   - limitPath: the node of the limit, outside of `path/locks` and `path/leases`.
     ///   - initialLimit: the limit to store if the node at `limitPath` does not exist yet.
-    ///   - identity: what others see in ``contenders(limit:)``.
+    ///   - identity: what others see in ``contenders(limit:)``. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that this semaphore creates.
     public init(
         _ client: any SessionSource, at path: String, limitAt limitPath: String, initially initialLimit: Int32,
-        identity: String = "", acl: [ACL] = .clientDefault
+        identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         let limit = SemaphorePlan.Limit.shared(limitPath, initially: initialLimit)
-        self.init(client, SemaphorePlan(path: path, limit: limit, identity: Array(identity.utf8), acl: acl))
+        self.init(client, SemaphorePlan(path: path, limit: limit, identity: identity, acl: acl))
     }
 
     private init(_ client: any SessionSource, _ plan: SemaphorePlan) {

@@ -34,6 +34,7 @@ final class SemaphoreContender {
     private let attempt: Attempt
     private let plan: SemaphorePlan
     private let permits: Int
+    private let identity: [UInt8]
     private let report: PositionReport?
     private var id: AttemptID
     private var phase = Phase.nothing
@@ -52,6 +53,7 @@ final class SemaphoreContender {
         self.attempt = attempt
         self.plan = plan
         self.permits = permits
+        identity = attempt.client.nodeData(forIdentity: plan.identity)
         id = AttemptID(drawnBy: attempt.client).marked
         leaseParents = ParentCreator(plan.leases, of: attempt.client, acl: plan.acl)
         watcher = PredecessorWatcher(attempt, at: plan.locks, as: .lock, isShared: false, report: report)
@@ -183,7 +185,7 @@ final class SemaphoreContender {
         phase = .unknown
         let made: CreatedNode
         do throws(ZooKeeperError) {
-            made = try await watcher.create(plan.queueNode(of: id), plan.identity) {
+            made = try await watcher.create(plan.queueNode(of: id), identity) {
                 pending = SemaphoreState.PendingReads(plan, in: &$0)
             }
         } catch {
@@ -218,9 +220,9 @@ final class SemaphoreContender {
         let notifier = watcher.shortcuts?.granted(node(own), isFirst: true)
         let receipt = isReceiptRefused ? [] : notifier?.receipt(isLate: false) ?? []
         var operations = receipt + [.delete(node(own))]
-        operations += leases.map { .create($0, plan.identity, mode: .ephemeral, acl: plan.acl) }
+        operations += leases.map { .create($0, identity, mode: .ephemeral, acl: plan.acl) }
         // This write returns the first lease's `Stat`, which a create inside a transaction does not.
-        operations.append(.setData(leases[0], plan.identity))
+        operations.append(.setData(leases[0], identity))
         if let limitVersion, case .shared(let path, _) = plan.limit {
             operations.append(.check(path, version: limitVersion))
         }

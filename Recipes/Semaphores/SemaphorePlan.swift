@@ -15,7 +15,8 @@ struct SemaphorePlan: Sendable {
 
     let path: String
     let limit: Limit
-    let identity: [UInt8]
+    /// The data of the nodes, or `nil` for the host name and the process id.
+    let identity: String?
     let acl: [ACL]
 
     var locks: String { SemaphoreChild.locks.path(below: path) }

@@ -124,7 +124,7 @@ struct FirstComeLock: Sendable {
     ) async throws(ZooKeeperError) -> Claim? {
         do throws(ZooKeeperError) {
             let results = try await client.transaction([
-                .create(lockPath, contenders.identity, mode: .ephemeral, acl: acl),
+                .create(lockPath, contenders.identity(on: client), mode: .ephemeral, acl: acl),
                 .setData(path, Array(id.text.utf8), version: version),
             ])
             guard case .dataSet(let stat) = results.last else {

@@ -306,8 +306,11 @@ extension Contenders {
         return try await Hold.acquire(
             recipe, from: sessions, at: path, acl: acl, by: deadline, patience, countingAt: isLimited ? [path] : []
         ) { attempt throws(ZooKeeperError) -> Hold? in
-            try await type.init(attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report)
-                .acquire()
+            let identity = identity(on: attempt.client)
+            return try await type.init(
+                attempt, kind, isShared: isShared, identity: identity, delay: delay, report: report
+            )
+            .acquire()
         }
     }
 }

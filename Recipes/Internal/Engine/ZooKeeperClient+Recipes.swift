@@ -2,6 +2,9 @@ import ConclaveClient
 import ConclaveCore
 
 extension ZooKeeperClient {
+    /// Returns the data of a holder's node: the caller's identity, or else the host name and the process id.
+    func nodeData(forIdentity identity: String?) -> [UInt8] { Array((identity ?? runtime.processIdentity).utf8) }
+
     // MARK: - Reading
 
     /// Returns the data of a node, or `nil` if the node does not exist.

@@ -26,6 +26,9 @@ package protocol ClientRuntime: AnyObject, Sendable {
     func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm
     /// The executor for detached tasks, or `nil` for Swift's default executor. Child tasks inherit it.
     var executor: (any TaskExecutor)? { get }
+    /// What the nodes of locks, leases and claims say about their owner if the caller gives no identity. The default is
+    /// the host name and the process id.
+    var processIdentity: String { get }
     /// Whether locks use their optimisations. Only the simulator turns them off, to check the plain algorithm.
     var usesLockShortcuts: Bool { get }
     /// Where warnings go if the client has no instruments. The default is `nil`, which keeps simulations and tests
@@ -69,6 +72,8 @@ package protocol ClientConnection: AnyObject, Sendable {
 }
 
 extension ClientRuntime {
+    package var processIdentity: String { ProcessEnvironment.identity }
+
     package var usesLockShortcuts: Bool { true }
 
     package var warningLog: WarningLog? { nil }

@@ -91,4 +91,7 @@ package enum ProcessEnvironment {
     }
 
     package static var processID: Int32 { getpid() }
+
+    /// The host name and the process id, such as `web-3:4711`, by which an operator can find this process.
+    package static let identity = "\(hostName):\(processID)"
 }

@@ -14,7 +14,7 @@ struct SemaphoreStateTests {
     private static func picture(
         _ queue: [String], _ leases: [String], limit: SemaphorePlan.Limit = .fixed(2), node: [UInt8]? = nil
     ) throws -> SemaphoreState? {
-        let plan = SemaphorePlan(path: "/s", limit: limit, identity: [], acl: .open)
+        let plan = SemaphorePlan(path: "/s", limit: limit, identity: "", acl: .open)
         return try SemaphoreState(
             queue: queue, leases: leases, limit: node.map { NodeData(data: $0, stat: .fresh) }, of: plan)
     }

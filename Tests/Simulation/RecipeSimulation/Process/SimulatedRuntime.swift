@@ -17,6 +17,8 @@ final class SimulatedRuntime: ClientRuntime, @unchecked Sendable {
     }
 
     let process: ClientProcess
+    /// The real host name and process id would make the runs of one seed differ.
+    let processIdentity = "simulated:1"
     var usesLockShortcuts = true
     /// Provides further connections to the same process. Without it, a session that was given up has to expire.
     weak var closingRuntimes: ClosingRuntimes?

@@ -38,6 +38,8 @@ final class VirtualRuntime: ClientRuntime, @unchecked Sendable {
     var wallTime: WallTime { scheduler.moment.wall }
     var executor: (any TaskExecutor)? { scheduler }
     var warningLog: WarningLog? { world.warningLog }
+    /// The real host name and process id would make the runs of one seed differ.
+    var processIdentity: String { "virtual:1" }
 
     func random() -> UInt64 { scheduler.random.next() }
 

@@ -199,7 +199,7 @@ package enum LockTool: ToolCommand {
     }
 
     static func identity(_ arguments: Arguments) -> String {
-        arguments.text(identity) ?? "\(ProcessEnvironment.hostName):\(ProcessEnvironment.processID)"
+        arguments.text(identity) ?? ProcessEnvironment.identity
     }
 
     static func status(of result: HeldCommand.Result) -> Int32 {

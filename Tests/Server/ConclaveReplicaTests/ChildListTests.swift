@@ -81,6 +81,26 @@ struct ChildListTests {
         }
     }
 
+    @Test("A listing of departures has the oldest children with their times, and a count beyond the limit is ignored")
+    func departures() throws {
+        var server = MachineHarness(ServerOptions().withoutTurnBudget)
+        let client = try server.connect().id
+        _ = try server.perform(.create("/lock"), on: client)
+        for _ in 0..<4 { _ = try server.perform(.create("/lock/n-", flags: 3), on: client) }
+        _ = try server.perform(.delete(path: "/lock/n-0000000000", version: -1), on: client)
+        func list(_ count: Int32) throws -> [String] {
+            let reply = try server.perform(
+                .getChildren2(path: "/lock", watch: false, hint: .departures(count)), on: client)
+            guard case .children(let found, _) = reply.body else { throw MachineHarness.HarnessError.noReply }
+            return found
+        }
+        let found = try list(2)
+        #expect(found.count == 2 && found.last == "n-0000000002/0")
+        #expect(found.first?.wholeMatch(of: /n-0000000001\/[1-9][0-9]*/) != nil)
+        #expect(try list(ListingHint.departureLimit).count { $0.contains("/") } == 3)
+        #expect(try list(ListingHint.departureLimit + 1) == ["n-0000000001", "n-0000000002", "n-0000000003"])
+    }
+
     @Test("A listing without readers still shows the writer after a snapshot has replaced the tree")
     func withoutReadersAfterSnapshot() throws {
         let readers = (10..<30).map { "\($0)-__READ__00000000\($0)" }

@@ -1,12 +1,13 @@
 import ConclaveCore
 
 /// An extension of `getChildren2` that lets a server omit children which a lock's contender or a queue's consumer
-/// does not need, so that a long queue costs no more than a short one.
+/// does not need, so that a long queue costs no more than a short one. One hint also tells since when a lock is held.
 ///
 /// ```
 /// path | watch | int 0x4E455753 ("NEWS") | int count
 /// path | watch | int 0x4E4F5244 ("NORD") | buffer prefix
 /// path | watch | int 0x46524545 ("FREE") | int count | int skip | buffer suffix
+/// path | watch | int 0x4C454654 ("LEFT") | int count
 /// ```
 ///
 /// The client can detect omissions from `numChildren` in the reply. A server that does not know a hint ignores its
@@ -23,10 +24,17 @@ package enum ListingHint: Hashable, Sendable {
     /// An item is a child whose name ends in ten digits. It is free unless it has a namesake below
     /// the path with `claimsSuffix` appended.
     case free(count: Int32, skip: Int32, claimsSuffix: [UInt8])
+    /// The reply lists at most this many of the oldest children as `name/time`. The time is when a predecessor of the
+    /// child was last deleted, in milliseconds since 1970, or 0 if none was. If it is unknown, the child is omitted.
+    case departures(Int32)
+
+    /// The highest count that ``departures(_:)`` may ask for.
+    package static let departureLimit: Int32 = 1_000
 
     private static let newestMark: Int32 = 0x4E45_5753
     private static let withoutReadersMark: Int32 = 0x4E4F_5244
     private static let freeMark: Int32 = 0x4652_4545
+    private static let departuresMark: Int32 = 0x4C45_4654
     /// The texts that precede the sequence number in a reader's name. The first is Curator's, and the second kazoo's.
     private static let readerMarks = [Array("__READ__".utf8), Array("__rlock__".utf8)]
 
@@ -48,6 +56,9 @@ package enum ListingHint: Hashable, Sendable {
         case .free(let count, let skip, let suffix):
             for number in [Self.freeMark, count, skip] { writer.writeInt32(number) }
             writer.writeBuffer(suffix[...])
+        case .departures(let count):
+            writer.writeInt32(Self.departuresMark)
+            writer.writeInt32(count)
         }
     }
 
@@ -70,6 +81,9 @@ package enum ListingHint: Hashable, Sendable {
                 let suffix = try? rest.readBuffer()
             else { return nil }
             hint = .free(count: count, skip: skip, claimsSuffix: suffix)
+        case departuresMark:
+            guard let count = try? rest.readInt32(), (1...departureLimit).contains(count) else { return nil }
+            hint = .departures(count)
         default: return nil
         }
         guard rest.remaining == 0 else { return nil }

@@ -227,10 +227,13 @@ package enum ListingScope {
     case withoutReaders(keeping: String)
     /// Free items at the head of a queue; see `ListingHint.free`.
     case free(count: Int, skip: Int, claimsSuffix: String)
+    /// The oldest children, with the times at which their predecessors left; see `ListingHint.departures`.
+    case departures
 
     fileprivate var hint: ListingHint {
         switch self {
         case .newest(let count): .newest(count)
+        case .departures: .departures(ListingHint.departureLimit)
         case .withoutReaders(let prefix): .withoutReaders(keeping: Array(prefix.utf8))
         case .free(let count, let skip, let suffix):
             .free(count: Int32(clamping: count), skip: Int32(clamping: skip), claimsSuffix: Array(suffix.utf8))

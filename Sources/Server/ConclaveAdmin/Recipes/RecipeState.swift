@@ -51,20 +51,14 @@ struct RecipeState {
             contenders.prefix { $0.isShared }.count, contenders.prefix { $0.number == contenders[0].number }.count)
         count = contenders.count + total - seen.count
         entries = contenders.map { Entry(node: $0.node.index, state: others, since: $0.node.stat?.ctime) }
-        var lastDeparture = Int64.min
+        var grants = GrantTimes()
         for (place, holder) in contenders.prefix(holders).enumerated() {
             entries[place].state = .holds
-            guard let stat = holder.node.stat, holder.number > 0 else { continue }
-            let departures = line.view.tree.departures
-            let departure = departures.time(before: holder.node.index)
-            lastDeparture = max(lastDeparture, departure ?? .min)
-            if let departure, !holder.isShared {
-                entries[place].since = departure
-            } else {
-                // It is unknown whether a reader had to wait for a predecessor that left. The creation time is the
-                // exact grant time only if no predecessor has left since.
-                entries[place].isSinceExact = lastDeparture < stat.ctime && stat.czxid > departures.knownAfter
-            }
+            guard let stat = holder.node.stat else { continue }
+            let departure = line.view.tree.departures.time(before: holder.node.index, in: line.view.tree)
+            let granted = grants.next(
+                number: holder.number, isShared: holder.isShared, created: stat.ctime, departure: departure)
+            (entries[place].since, entries[place].isSinceExact) = (granted ?? stat.ctime, granted != nil)
         }
     }
 

@@ -123,6 +123,8 @@ struct ReadProcessor: Sendable {
                 return 0
             }
             return freeItems.write(Int(count), after: Int(skip), of: node, claims: claims, in: tree, into: &output)
+        case .departures(let count):
+            return tree.departures.write(oldest: Int(count), childrenOf: node, in: tree, into: &output)
         }
     }
 

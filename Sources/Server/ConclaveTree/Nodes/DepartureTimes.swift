@@ -12,13 +12,34 @@ package struct DepartureTimes: Sendable {
 
     private var times: [UInt32: Int64] = [:]
     /// The tree was loaded at this zxid, so earlier deletions are unknown.
-    package let knownAfter: Zxid
+    private let knownAfter: Zxid
 
     init(knownAfter: Zxid = .zero) { self.knownAfter = knownAfter }
 
-    /// Returns when the node's predecessor was deleted, in milliseconds since 1970 by the leader's clock, or `nil` if
-    /// no deletion is known.
-    package func time(before node: NodeIndex) -> Int64? { times[node.rawValue] }
+    /// Returns when the node's predecessor was deleted, in milliseconds since 1970 by the leader's clock. The result is
+    /// 0 if no predecessor was deleted, and `nil` if that is unknown.
+    package func time(before node: NodeIndex, in tree: borrowing DataTree) -> Int64? {
+        times[node.rawValue] ?? (tree.stat(of: node).czxid > knownAfter ? 0 : nil)
+    }
+
+    /// Writes the count and the entries that `ListingHint.departures` asks for.
+    ///
+    /// - Returns: the number of children that were visited.
+    package func write(
+        oldest limit: Int, childrenOf node: NodeIndex, in tree: borrowing DataTree, into writer: inout ByteWriter
+    ) -> Int {
+        var (child, visited) = (tree.firstChild(of: node.rawValue), 0)
+        var entries: [[UInt8]] = []
+        while child != NodeRecord.none, visited < limit {
+            if let time = time(before: NodeIndex(rawValue: child), in: tree) {
+                entries.append(tree.nameSlice(of: child) + Array("/\(time)".utf8))
+            }
+            (child, visited) = (tree.nodes[child].next, visited + 1)
+        }
+        writer.writeInt32(Int32(truncatingIfNeeded: entries.count))
+        for entry in entries { writer.writeBuffer(entry[...]) }
+        return visited
+    }
 
     mutating func deleted(_ slot: UInt32, before successor: UInt32?, at milliseconds: Int64) {
         if !times.isEmpty { times[slot] = nil }

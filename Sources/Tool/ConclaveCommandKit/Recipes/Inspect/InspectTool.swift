@@ -16,9 +16,13 @@ package enum InspectTool: ToolCommand {
         usage: "PATH [OPTIONS]",
         examples: "conclave inspect /locks/sweep",
         details: """
-            Shows the holders and waiters of locks, semaphores and elections from Conclave, Curator and kazoo. Waiting \
-            times are accurate only if this machine's clock agrees with the servers'. Also shows a schedule's next and \
-            recent runs, an agreement's participants, and whether a 'conclave once' job is done.
+            Shows the holders and waiters of locks, semaphores and elections from Conclave, Curator and kazoo. The time \
+            in the queue counts from a contender's arrival. The column 'held for' counts from the grant, and appears \
+            if the servers know that moment; Apache's servers know it only if the holder did not wait. All times are \
+            accurate only if this machine's clock agrees with the servers'.
+
+            For a parent such as /locks, it lists the locks in use anywhere below that path. It also shows a \
+            schedule's next and recent runs, an agreement's participants, and whether a 'conclave once' job is done.
 
             Other recipes are recognised by their node layout; if two recipes share a layout, both are named. A path \
             that does not exist is not an error, because a free lock leaves no node.
@@ -28,14 +32,18 @@ package enum InspectTool: ToolCommand {
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 0, allowsRoot: true)
         let limit = try arguments.integer(limit, in: 1...1_000_000) ?? Contenders.defaultListLimit
-        let found = try await ConnectionOptions.withClient(arguments, context) {
-            try await Inspection(path, $0, limit: limit)
+        let (found, nested) = try await ConnectionOptions.withClient(arguments, context) { client in
+            let found = try await Inspection(path, client, limit: limit)
+            return (found, found.mayHaveNestedLocks ? try await NestedLocks(below: path, client, limit: limit) : nil)
         }
         let lines =
-            arguments.has(json) ? [json(path, found, limit: limit).text] : lines(path, found, context.console)
+            arguments.has(json)
+            ? [json(path, found, nested, limit: limit).text] : lines(path, found, nested, context.console)
         for line in lines { context.console.line(line) }
         // Add this explanation only on a terminal, because scripts rely on the single line of output for a free lock.
-        if context.console.isTerminal, !arguments.has(json), found.kind.name == "lock", found.queue.isEmpty {
+        if context.console.isTerminal, !arguments.has(json), found.kind.name == "lock", found.queue.isEmpty,
+            nested == nil
+        {
             context.console.line(
                 "\(path) is empty: a lock that is free, a queue without items, or a group without members")
         }
@@ -43,12 +51,14 @@ package enum InspectTool: ToolCommand {
         return ExitCode.success
     }
 
-    private static func lines(_ path: String, _ found: Inspection, _ console: Console) -> [String] {
+    private static func lines(_ path: String, _ found: Inspection, _ nested: NestedLocks?, _ console: Console)
+        -> [String]
+    {
         let (now, style) = (SystemClock.wallTime().milliseconds, console.style)
-        // Scripts may rely on the words of a lock for an election too, so only a terminal gets the election's own.
-        let front: Front =
-            found.isDelayed ? .delayed : found.kind.name == "election" && console.isTerminal ? .leader : .holder
-        var lines = found.queue.isEmpty ? [] : lines(path, found.queue, front: front, now: now, style: style)
+        var lines = found.queue.isEmpty ? [] : lines(path, found, now: now, console)
+        if let nested, !nested.found.isEmpty || !nested.isComplete {
+            lines = self.lines(path, nested, now: now, console)
+        }
         if let schedule = found.schedule { lines += ScheduleText.lines(path, schedule, now: now, style: style) }
         if lines.isEmpty { lines = ["\(path): \(found.kind.text)"] }
         if found.kind == .missing { lines.append("\(path) does not exist") }
@@ -61,31 +71,64 @@ package enum InspectTool: ToolCommand {
                 })
     }
 
-    /// The role of the contenders at the front of a queue.
-    package enum Front { case holder, leader, delayed }
+    /// Returns the words that describe who holds, such as "held by web-3:4711", and how many wait.
+    private static func summary(_ found: Inspection, _ console: Console) -> (held: String, waiting: String) {
+        let holders = found.isDelayed ? [] : found.queue.filter(\.isHolder)
+        let count = found.queue.count - holders.count
+        let held =
+            found.isDelayed
+            ? "in a lock delay"
+            : holders.count == 1
+                ? "\(leads(found, console) ? "led" : "held") by \(name(holders[0]))" : "shared by \(holders.count)"
+        return (held, count == 0 ? "nobody waits" : count == 1 ? "1 waits" : "\(count) wait")
+    }
+
+    /// Scripts may rely on the words of a lock for an election too, so only a terminal gets the election's own.
+    private static func leads(_ found: Inspection, _ console: Console) -> Bool {
+        found.kind.name == "election" && console.isTerminal
+    }
 
     /// Returns a summary line, followed by a table with one row for each contender.
-    package static func lines(
-        _ path: String, _ queue: [Contender], front: Front = .holder, now: Int64, style: Style
-    ) -> [String] {
-        guard !queue.isEmpty else { return ["\(path): \(PathKind.free)"] }
-        let holders = front == .delayed ? [] : queue.filter(\.isHolder)
-        let (held, holds) = front == .leader ? ("led", "leads") : ("held", "holds")
-        let waiting = queue.count - holders.count
-        let by =
-            front == .delayed
-            ? "in a lock delay" : holders.count == 1 ? "\(held) by \(name(holders[0]))" : "shared by \(holders.count)"
-        let behind = waiting == 0 ? "nobody waits" : waiting == 1 ? "1 waits" : "\(waiting) wait"
-        let head = ["#", "", "in the queue for", "identity", "session", "token", "mode"].map(style.dim)
-        let rows = queue.map { contender in
-            [
+    private static func lines(_ path: String, _ found: Inspection, now: Int64, _ console: Console) -> [String] {
+        let (style, (held, waiting)) = (console.style, summary(found, console))
+        let head = ["#", "", "in the queue for", "identity", "session", "token", "mode"]
+        let rows = found.queue.map { contender in
+            let holds = contender.isHolder && !found.isDelayed
+            return [
                 "\(contender.position)",
-                contender.isHolder && front != .delayed ? style.green(holds) : style.yellow("waits"),
-                DurationText.format(.milliseconds(max(0, now - contender.sinceMilliseconds))), name(contender),
+                holds ? style.green(leads(found, console) ? "leads" : "holds") : style.yellow("waits"),
+                age(contender.sinceMilliseconds, now), name(contender),
                 "\(contender.session)", "\(contender.token)", contender.isShared ? "shared" : "exclusive",
+            ] + (found.holdStarts.isEmpty ? [] : [age(found.holdStarts[contender], now)])
+        }
+        return [style.bold("\(path): \(held), \(waiting)")]
+            + Columns.table([(head + (found.holdStarts.isEmpty ? [] : ["held for"])).map(style.dim)] + rows)
+    }
+
+    /// Returns a summary line, followed by a table with one row for each lock below the path.
+    private static func lines(_ path: String, _ nested: NestedLocks, now: Int64, _ console: Console) -> [String] {
+        let count = nested.found.count
+        var lines = [console.style.bold("\(path): \(PathKind.count(count, "lock")) in use below this path")]
+        let rows = nested.found.map { path, lock in
+            let (held, waiting) = summary(lock, console)
+            return [
+                path.visible(), lock.kind.name, held, waiting,
+                age(lock.queue.first.flatMap { lock.holdStarts[$0] }, now),
             ]
         }
-        return [style.bold("\(path): \(by), \(behind)")] + Columns.table([head] + rows)
+        if count > 0 {
+            lines += Columns.table([["path", "kind", "holder", "waiters", "held for"].map(console.style.dim)] + rows)
+        }
+        if nested.isCut { lines.append("There may be more; inspect a path further down, or raise --limit.") }
+        if nested.unreadableCount > 0 {
+            lines.append(
+                "There may be more, because this client cannot read \(PathKind.count(nested.unreadableCount, "node")).")
+        }
+        return lines
+    }
+
+    private static func age(_ milliseconds: Int64?, _ now: Int64) -> String {
+        milliseconds.map { DurationText.format(.milliseconds(max(0, now - $0))) } ?? "-"
     }
 
     static func name(_ contender: Contender) -> String {
@@ -96,18 +139,30 @@ package enum InspectTool: ToolCommand {
         return contender.identity.isEmpty ? "(no name)" : contender.identity.visible()
     }
 
-    private static func json(_ path: String, _ found: Inspection, limit: Int) -> JSON {
+    private static func json(_ queue: [Contender], _ holdStarts: HoldStarts) -> JSON {
+        .array(
+            queue.map { contender in
+                let members: [(key: String, value: JSON)] = [
+                    ("position", .integer(Int64(contender.position))),
+                    ("holds", .bool(contender.isHolder)),
+                    ("shared", .bool(contender.isShared)), ("identity", .string(contender.identity)),
+                    ("since", .integer(contender.sinceMilliseconds)),
+                    ("session", .string(contender.session.description)),
+                    ("token", .string(contender.token.description)), ("path", .string(contender.path)),
+                ]
+                return .object(members + (holdStarts[contender].map { [("heldSince", .integer($0))] } ?? []))
+            })
+    }
+
+    private static func json(_ path: String, _ found: Inspection, _ nested: NestedLocks?, limit: Int) -> JSON {
         let queue = found.queue.isEmpty ? Array(found.schedule?.schedulers.prefix(limit) ?? []) : found.queue
-        let contenders = queue.map { contender in
-            JSON.object([
-                ("position", .integer(Int64(contender.position))),
-                ("holds", .bool(contender.isHolder)),
-                ("shared", .bool(contender.isShared)), ("identity", .string(contender.identity)),
-                ("since", .integer(contender.sinceMilliseconds)), ("session", .string(contender.session.description)),
-                ("token", .string(contender.token.description)), ("path", .string(contender.path)),
-            ])
+        var members: [(key: String, value: JSON)] = [
+            ("path", .string(path)), ("contenders", json(queue, found.holdStarts)),
+        ]
+        if let nested {
+            let locks = nested.found.map { json($0.path, $0.lock, nil, limit: limit) }
+            members += [("locks", .array(locks)), ("locksComplete", .bool(nested.isComplete))]
         }
-        var members: [(key: String, value: JSON)] = [("path", .string(path)), ("contenders", .array(contenders))]
         if let schedule = found.schedule { members.append(("schedule", .object(ScheduleText.members(schedule)))) }
         if found.isDone { members.append(("done", .bool(true))) }
         if found.kind.name == "agreement" {

@@ -8,6 +8,7 @@ struct Inspection: Sendable {
     private(set) var kind = PathKind.missing
     /// The holders and waiters at the path, or the runners of a `conclave once` at that path.
     private(set) var queue: [Contender] = []
+    private(set) var holdStarts = HoldStarts()
     /// Whether the lock's last holder did not release it, so that even the first in the queue waits.
     private(set) var isDelayed = false
     private(set) var schedule: Schedule.Status?
@@ -16,9 +17,18 @@ struct Inspection: Sendable {
     private(set) var isDone = false
     /// The processes of each participant of an agreement: first the active process, then its standbys.
     private(set) var participants: [(name: String, processes: [Contender])] = []
+    /// Whether the path has children but no holder of its own, so that it may be the parent of locks.
+    private(set) var mayHaveNestedLocks = false
 
     init(_ path: String, _ client: ZooKeeperClient, limit: Int) async throws {
         guard let facts = try await Self.facts(path, client) else { return }
+        try await read(facts, client, limit: limit)
+        holdStarts = try await HoldStarts(of: isDelayed ? [] : queue, isSemaphore: kind.name == "semaphore", client)
+        mayHaveNestedLocks = !facts.children.isEmpty && queue.isEmpty && kind.text.hasSuffix(PathKind.free)
+    }
+
+    private mutating func read(_ facts: PathKind.Facts, _ client: ZooKeeperClient, limit: Int) async throws {
+        let path = facts.path
         kind = PathKind.describing(facts)
         if try await readKazoo(facts, client, limit: limit) { return }
         queue = try await Contenders(client, at: path).list(limit: limit)

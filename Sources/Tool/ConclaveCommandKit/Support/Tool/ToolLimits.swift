@@ -7,5 +7,10 @@ enum ToolLimits {
         beyond: "The command fails without sending that input.",
         reason: "It is kept in memory until it is known to be complete.")
 
-    static let all: [(title: String, limits: [Limit])] = [("Command-line tool", [input])]
+    static let searchedNodes = Limit(
+        "nodes below a path in which `inspect` looks for locks", 100_000, .nodes,
+        beyond: "The command lists the locks that it has found, and says that there may be more.",
+        reason: "Reading takes one request per hundred nodes.")
+
+    static let all: [(title: String, limits: [Limit])] = [("Command-line tool", [input, searchedNodes])]
 }

@@ -19,6 +19,8 @@ public import ConclaveCore
 ///   Curator's and kazoo's members do not notice a broken barrier. Once all have entered, a member that dies counts as
 ///   having left.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
+/// - **Latecomers**: a member that arrives while a round is running joins that round. The members that have already
+///   begun to leave do not wait for it, and it never waits for the members of the next round.
 /// - **Failed rounds**: the node `ready` is valid only while at least one member that joined before its creation is
 ///   still present. Otherwise the next member removes `ready`.
 /// - **Session loss**: a member that waits to enter throws. With an `EnsembleClient`, a member that waits to leave
@@ -102,11 +104,12 @@ public struct DoubleBarrier: Sendable {
         ) {
             attempt throws(ZooKeeperError) in
             var hasJoined = false
+            let runningRound: Zxid?
             do throws(ZooKeeperError) {
                 let departures = breaks ? try await departures(nodes, attempt) : nil
                 let (created, first) = try await createMemberNode(nodes, attempt)
                 hasJoined = true
-                try await awaitOthers(nodes, since: created, first, departures, attempt)
+                runningRound = try await awaitOthers(nodes, since: created, first, departures, attempt)
             } catch {
                 if error.isSessionOver { throw error.afterWrite(if: hasJoined) }
                 let removal = nodes.withdraw(with: attempt.client, after: error)
@@ -115,7 +118,7 @@ public struct DoubleBarrier: Sendable {
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }
                 throw error.afterWrite(if: hasJoined && error.code != .barrierBroken)
             }
-            return DoubleBarrierMember(sessions, client: attempt.client, nodes: nodes)
+            return DoubleBarrierMember(sessions, client: attempt.client, nodes: nodes, joining: runningRound)
         }
     }
 
@@ -147,16 +150,19 @@ public struct DoubleBarrier: Sendable {
     private typealias FirstReads = (ready: Pending<(stat: Stat?, change: Watch)>, members: Pending<Children>)
 
     /// Waits until `count` members are present. This member's node has the zxid `created`.
+    ///
+    /// - Returns: the zxid at which the round opened, if this member has joined it only afterwards.
     private func awaitOthers(
         _ nodes: DoubleBarrierNodes, since created: Zxid, _ first: FirstReads?, _ departures: DepartureCount?,
         _ attempt: Attempt
-    ) async throws(ZooKeeperError) {
+    ) async throws(ZooKeeperError) -> Zxid? {
         var asked = first
         var members = arrivalTracker(nodes, departures)
         // The leaving members of an earlier round may have listed this member, unless the first reads show no `ready`.
         var mayBeAwaited = true
+        var runningRound: Zxid?
         // `badVersion` means that the round has ended since the members were listed.
-        return try await attempt.until(despite: [.badVersion]) { () throws(ZooKeeperError) in
+        try await attempt.until(despite: [.badVersion]) { () throws(ZooKeeperError) -> Void? in
             let look = asked.take()
             if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
                 if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
@@ -165,8 +171,12 @@ public struct DoubleBarrier: Sendable {
                     members = arrivalTracker(nodes, nil)
                     return nil
                 }
+                if ready.czxid < created { runningRound = ready.czxid }
             } else {
-                if mayBeAwaited, look == nil { try await standAside(nodes, attempt) }
+                // The end of a round writes the parent. It can come between the create and the first reads.
+                if mayBeAwaited, try await (look?.members.value()).map({ $0.stat.mzxid > created }) ?? true {
+                    try await standAside(nodes, attempt)
+                }
                 mayBeAwaited = false
                 switch try await members.call(attempt, asked: look?.members) {
                 case .open: break
@@ -188,6 +198,7 @@ public struct DoubleBarrier: Sendable {
             if breaks, try await isBroken(nodes, attempt) { throw ZooKeeperError(.barrierBroken, path: path) }
             return ()
         }
+        return runningRound
     }
 
     /// Writes this member's node, which tells the members of an earlier round not to wait for it.

@@ -9,8 +9,13 @@ public final class DoubleBarrierMember: Sendable {
     /// The session that owns the member's node.
     let client: ZooKeeperClient
     private let nodes: DoubleBarrierNodes
+    /// The zxid at which the round opened, if this member is a latecomer. The round can end without a latecomer, whose
+    /// first listing in `leave` may therefore show members of the next round.
+    private let runningRound: Zxid?
 
-    init(_ sessions: any SessionSource, client: ZooKeeperClient, nodes: DoubleBarrierNodes) {
+    init(_ sessions: any SessionSource, client: ZooKeeperClient, nodes: DoubleBarrierNodes, joining runningRound: Zxid?)
+    {
+        self.runningRound = runningRound
         self.sessions = sessions
         self.client = client
         self.nodes = nodes
@@ -77,7 +82,8 @@ public final class DoubleBarrierMember: Sendable {
 
     /// Deletes this member's node, and waits until the other members of the round have deleted theirs.
     private func depart(_ attempt: Attempt) async throws(ZooKeeperError) {
-        var since: Zxid?
+        // A zxid at which this member's round was open.
+        var since = runningRound
         // `noNode` and `badVersion` mean that another member has deleted a node or written the parent.
         try await attempt.until(despite: [.noNode, .badVersion]) { () throws(ZooKeeperError) in
             guard let children = try await list(attempt) else { return () }
@@ -87,9 +93,10 @@ public final class DoubleBarrierMember: Sendable {
             case .remove: try await attempt.client.deleteIfPresent(nodes.own)
             case .wait(let name):
                 guard let other = try await attempt.watchExists(nodes.node(name)) else { return nil }
-                // A member that has joined too late for this round writes its node, and waits for the next round.
-                if other.mzxid > start, try await isRoundOver(leavingSince: start, attempt) {
-                    _ = known.withLock { $0?.remove(NodeName(name)) }
+                // A member of the next round has created its node after `start`, or has written it on finding that it
+                // came too late for this round.
+                if other.mzxid > start, try await isRoundOver(openAt: start, attempt) {
+                    try await forgetMembers(among: children.names, writtenAfter: start, attempt)
                 } else {
                     _ = try await attempt.wait()
                 }
@@ -97,7 +104,7 @@ public final class DoubleBarrierMember: Sendable {
                 if last.contains(nodes.ready) {
                     // Later arrivals may have opened the next round, whose members need `ready` to wait for each other.
                     let hasLaterArrivals = DoubleBarrierNodes.members(children.names).count > 1
-                    if hasLaterArrivals, try await isRoundOver(leavingSince: start, attempt) {
+                    if hasLaterArrivals, try await isRoundOver(openAt: start, attempt) {
                         try await attempt.client.deleteIfPresent(nodes.own)
                         return nil
                     }
@@ -111,8 +118,22 @@ public final class DoubleBarrierMember: Sendable {
         }
     }
 
-    /// Whether `ready` is missing, or is newer than `start`, the zxid of this member's first listing in `leave`.
-    private func isRoundOver(leavingSince start: Zxid, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
+    /// Stops waiting for all members of the next round at once, because a listing for each would cost quadratic time.
+    private func forgetMembers(
+        among names: [String], writtenAfter start: Zxid, _ attempt: Attempt
+    ) async throws(ZooKeeperError) {
+        let others = DoubleBarrierNodes.members(names).filter { $0 != nodes.member }
+        // Unlike a read of the data, `exists` needs no permission on most servers.
+        var pipeline = Pipeline(attempt.client)
+        let requests = others.map { pipeline.exists(nodes.node($0)) }
+        await pipeline.send()
+        for (name, request) in zip(others, requests) where try await request.value().map({ $0.mzxid > start }) == true {
+            _ = known.withLock { $0?.remove(NodeName(name)) }
+        }
+    }
+
+    /// Whether `ready` is missing, or is newer than `start`, a zxid at which this member's round was open.
+    private func isRoundOver(openAt start: Zxid, _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
         try await attempt.client.exists(nodes.ready).map { $0.czxid > start } ?? true
     }
 

@@ -146,6 +146,49 @@ struct DoubleBarrierRoundTests {
     }
 
     @Test(
+        "A latecomer whose round has ended leaves without waiting for the next round, and does not disturb it",
+        arguments: [1, 2, 3])
+    func latecomer(nextMembers: Int) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            // The members' names are random, and decide who leaves first.
+            for round in 0..<8 {
+                let path = "\(live.path)/\(round)"
+                let barrier = DoubleBarrier(client, at: path, count: 4)
+                let entering = (0..<4).map { _ in startTask { try await barrier.enter() } }
+                for task in entering { _ = try await task.value }
+                let late = try await barrier.enter()
+                for task in entering { try await task.value.withdrawAndWait() }
+                await barrier.waitUntilClean()
+                // With three further members, the latecomer's node opens the next round.
+                var next = (0..<nextMembers).map { _ in startTask { try await barrier.enter() } }
+                try await until { try await barrier.members() == 1 + nextMembers }
+                if nextMembers == 3 { for task in next { _ = try await task.value } }
+                try await late.leave()
+                #expect(try await barrier.members() == nextMembers)
+                #expect(try await (client.exists(path + "/ready") != nil) == (nextMembers == 3))
+                next += (nextMembers..<4).map { _ in startTask { try await barrier.enter() } }
+                for task in next { _ = try await task.value }
+                let leaving = next.map { task in startTask { try await task.value.leave() } }
+                for task in leaving { try await task.value }
+            }
+        }
+    }
+
+    @Test("A latecomer waits in leave for an original member, even if kazoo has already deleted the ready node")
+    func latecomerWaitsForItsRound() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let barrier = DoubleBarrier(client, at: live.path, count: 1)
+            let (original, late) = (try await barrier.enter(), try await barrier.enter())
+            try await client.delete(live.path + "/ready")
+            let error = await #expect(throws: ZooKeeperError.self) { try await late.leave(timeout: .milliseconds(500)) }
+            #expect(error?.code == .deadlineExceeded)
+            try await original.leave()
+        }
+    }
+
+    @Test(
         "The last member to leave deletes the ready node of its own round, but not that of the next round",
         arguments: [false, true])
     func slowLeaver(hasNextRoundOpened: Bool) async throws {
@@ -173,6 +216,37 @@ struct DoubleBarrierRoundTests {
             try await leaving.value
             let names = try await client.children(of: live.path).names.sorted()
             #expect(names == (hasNextRoundOpened ? [newcomer, "ready"] : [newcomer]))
+        }
+    }
+}
+
+@Suite("A double barrier during a deploy", .virtualOnly)
+struct DoubleBarrierDeployTests {
+    @Test("Members that repeat their rounds go on while they are replaced one after the other")
+    func deploys() async throws {
+        try await Live.run { live in
+            let rounds = Shared(0)
+            func startMember() async throws -> Task<Void, any Error> {
+                let client = try await live.connect()
+                return startTask {
+                    while true {
+                        try await DoubleBarrier(client, at: live.path, count: 3).together {
+                            try await client.runtime.sleep(for: .milliseconds(client.runtime.random() % 100))
+                        }
+                        rounds.change { $0 += 1 }
+                    }
+                }
+            }
+            let runtime = try await live.connect().runtime
+            var members = [try await startMember(), try await startMember(), try await startMember()]
+            defer { for member in members { member.cancel() } }
+            for _ in 0..<30 {
+                try await runtime.sleep(for: .milliseconds(runtime.random() % 100))
+                members.removeFirst().cancel()
+                members.append(try await startMember())
+                let goal = rounds.value + 6
+                while rounds.value < goal { try await runtime.sleep(for: .milliseconds(50)) }
+            }
         }
     }
 }

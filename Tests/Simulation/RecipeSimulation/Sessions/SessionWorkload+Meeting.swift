@@ -29,6 +29,10 @@ extension SessionWorkload {
             program.journal.count("members that failed")
             return member.withdraw()
         }
+        // A latecomer that works for a while can outlast its round, and meets the next one when it leaves.
+        if let work = program.chance({ $0.chance(perMille: 300) ? $0.between(1...100) : nil }) {
+            _ = await judged { try await program.runtime.sleep(for: .milliseconds(work)) }
+        }
         if program.planted == .leavesAtOnce {
             member.withdraw()
         } else {

@@ -14,6 +14,8 @@ struct RecipeLoad {
         "--rate", value: "N", help: "the requests that arrive each second, for the names arrivals-… (1000)")
     private static let timeout = OptionSpecification(
         "--timeout", value: "MS", help: "the timeout of each request, for the names arrivals-… (200)")
+    private static let waiters = OptionSpecification(
+        "--waiters", value: "N", help: "the most calls of one session that may wait at a path (no limit)")
     private static let process = OptionSpecification(
         "--pid", value: "PID", repeats: true, help: "a server whose processor time counts, for the names hold-…")
     private static let json = OptionSpecification(
@@ -24,7 +26,7 @@ struct RecipeLoad {
     private static let specification = CommandSpecification(
         "recipe-load", summary: "puts one recipe under load at a server or an ensemble and prints its figure",
         usage: "NAME --server HOSTS [options]",
-        options: [server, seconds, rate, timeout, process, json, recipe, clients],
+        options: [server, seconds, rate, timeout, waiters, process, json, recipe, clients],
         arguments: 1...1)
 
     static let help = """
@@ -61,6 +63,7 @@ struct RecipeLoad {
             if let limit = try given.integer(timeout, in: 1...60_000) {
                 environment.arrivalTimeout = .milliseconds(limit)
             }
+            environment.waiterLimit = try given.integer(waiters, in: 1...1_000_000)
             let pids = given.texts(process).compactMap { Int32($0) }
             environment.processes = ServerProcess(pids: pids)
             guard pids.count == given.texts(process).count,

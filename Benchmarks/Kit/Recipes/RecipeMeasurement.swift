@@ -82,6 +82,8 @@ package struct RecipeEnvironment: Sendable {
     package var arrivalRate = 1_000
     /// The timeout of each arriving request.
     package var arrivalTimeout = Duration.milliseconds(200)
+    /// The clients' option `maximumWaitersPerPath`.
+    package var waiterLimit: Int?
     /// An open-loop load calls this closure at the moment from which its timeline counts.
     package var onFirstArrival: @Sendable () -> Void = {}
 
@@ -100,6 +102,7 @@ package struct RecipeEnvironment: Sendable {
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .seconds(30)
         options.instruments = instruments
+        options.maximumWaitersPerPath = waiterLimit
         var clients: [ZooKeeperClient] = []
         // Sessions that are opened together share a sync of the log.
         while clients.count < count {

@@ -1,8 +1,10 @@
 """Checks that the recipes keep their throughput under overload, and recover after the server has paused.
 
-Each recipe gets a fresh server and three loads on 32 sessions. A closed loop measures its capacity. Requests with a
-timeout of 200 ms then arrive at twice that rate, and the successes must reach the recipe's floor. Finally they arrive at
-half the capacity while the server pauses for 4 s, and at least 95% must succeed from 2 s after the pause.
+Each recipe gets a fresh server and several loads on 32 sessions. A closed loop measures its capacity. Requests with a
+timeout of 200 ms then arrive at twice that rate, and the successes must reach the recipe's floor. For that load, the
+clients of locks and semaphores set `maximumWaitersPerPath`; their share without it is only reported. Finally the requests
+arrive at half the capacity, without that option, while the server pauses for 4 s. At least 95% must succeed from 2 s
+after the pause.
 
 The floors come from two processors of a 2 GHz Xeon. Read locks and queues saturate the client's processors, and can miss
 their floors on other machines. In that case, `before-overload` shows whether the previous release does better.
@@ -25,6 +27,8 @@ from . import generator
 
 #: The share of its capacity that each recipe must keep under overload. Each is about 80% of the measured share.
 FLOORS = {"lock": 0.65, "read-lock": 0.3, "semaphore": 0.65, "queue": 0.8}
+#: The options of the overload. The limit for waiting calls does not apply to queues.
+BOUND = {recipe: [] if recipe == "queue" else ["--waiters", "2"] for recipe in FLOORS}
 #: The length of the closed loop. The overload lasts twice as long.
 SECONDS = 4
 RECOVERY_GOAL = 0.95
@@ -68,8 +72,10 @@ def check(recipe: str) -> None:
         # A Java server reaches its capacity only after its compiler has seen the load.
         for _ in range(3 if harness.proving else 1):
             capacity = generator.measure(f"capacity-{recipe}", [server], "--seconds", str(SECONDS))["value"]
-        twice = generator.measure(f"arrivals-{recipe}", [server], "--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS))
-        goals.at_least(f"at twice the capacity of {capacity:.0f}/s, with a p99 of {milliseconds(twice, 'p99_us')} "
+        overload = [f"arrivals-{recipe}", [server], "--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS)]
+        twice = generator.measure(*overload, *BOUND[recipe])
+        unbounded = f"{generator.measure(*overload)['value'] / capacity:.0%} without a bound, and " if BOUND[recipe] else ""
+        goals.at_least(f"at twice the capacity of {capacity:.0f}/s, {unbounded}with a p99 of {milliseconds(twice, 'p99_us')} "
                        f"({milliseconds(twice, 'late_p99_us')} late), successes",
                        100 * twice["value"] / capacity, 100 * FLOORS[recipe], "%")
         before, after = with_pause(recipe, [server], max(1, round(capacity / 2)))
@@ -80,7 +86,7 @@ def check(recipe: str) -> None:
 
 
 def compare(recipe: str, timeout: int) -> None:
-    """Offers the same overload to this recipe-load and to another build's in turns."""
+    """Offers the same overload in turns to this recipe-load, with its bound, and to that of 0.3.0 or an earlier release."""
     other = harness.program_before("recipe-load")
     with harness.Ours() as server, Goals() as goals:
         # A busy machine can only lower the measured capacity, and twice a lowered one would be no overload.
@@ -89,8 +95,8 @@ def compare(recipe: str, timeout: int) -> None:
         # The recipe-load of 0.2.0 knows only the default timeout.
         options = ["--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS)]
         options += [] if timeout == 200 else ["--timeout", str(timeout)]
-        rounds = [[generator.measure(f"arrivals-{recipe}", [server], *options, program=program)["value"]
-                   for program in (None, other)] for _ in range(ROUNDS)]
+        rounds = [[generator.measure(f"arrivals-{recipe}", [server], *options, *bound, program=program)["value"]
+                   for program, bound in ((None, BOUND[recipe]), (other, []))] for _ in range(ROUNDS)]
         ours, theirs = (statistics.median(column) for column in zip(*rounds, strict=True))
         goals.at_least(f"capacity {capacity:.0f}/s, successes {ours:.0f}/s against {theirs:.0f}/s",
                        100 * ours / max(1, theirs), 100 * COMPARISON_GOAL, "%")

@@ -1,9 +1,9 @@
-"""The tools of this release and of the last two share the history of a value."""
+"""The tools of this release and of the two before 0.3.0, which store no limit, share the history of a value."""
 
 import json
 import random
 
-from .earlier import RELEASES, Tool, built
+from .earlier import Tool, built
 from .harness import Conclave, conclave_tool, expect
 from .healing import only_ours
 from .traits import Trait
@@ -16,7 +16,7 @@ def check_histories():
     only_ours()
     with Conclave() as server:
         new = Tool("new", conclave_tool(), server)
-        earlier = [Tool(commit, built(commit, "conclave"), server) for commit in RELEASES[-2:]]
+        earlier = [Tool(commit, built(commit, "conclave"), server) for commit in ("3fe1dd86", "647d2a03")]
 
         def history(tool, path):
             return [json.loads(line)["value"] for line in tool.run("config", "history", path, "--json")]

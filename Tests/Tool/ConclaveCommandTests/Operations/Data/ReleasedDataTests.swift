@@ -11,7 +11,7 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03"]
+    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed"]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
@@ -157,7 +157,7 @@ struct ReleasedDataTests {
 
     @Test(
         "A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes",
-        arguments: ["3fe1dd86", "647d2a03"])
+        arguments: ["3fe1dd86", "647d2a03", "bb47b5ed"])
     func recovery(release: String) async throws {
         try await withCopy(of: release + "/recovering") { folder in
             let data = folder + "/data"
@@ -173,9 +173,21 @@ struct ReleasedDataTests {
         }
     }
 
+    @Test("A setting keeps the history and the history's limit that release 0.3.0 has stored")
+    func historyLimit() async throws {
+        try await withCopy(of: "bb47b5ed/history") { directory in
+            let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory))
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("config", "set", "/setting", "5").status == 0)
+            let history = await tool.run("config", "history", "/setting", "--json").output
+            #expect(history.matches(of: /"value":"(\d)"/).map { String($0.1) } == ["5", "4", "3"])
+            await server.stop()
+        }
+    }
+
     @Test(
         "A backup made by an earlier release passes verification and can be restored",
-        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03"])
+        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

@@ -73,7 +73,7 @@ struct MicroThresholdsTests {
     func roundTrip() throws {
         let made = MicroThresholds(platform: Self.platform, counts: Self.counts())
         #expect(try MicroThresholds(made.text) == made)
-        #expect(made.limits.map(\.instructions) == [305, 1_995])
+        #expect(made.limits.rows.map { $0.values[0] } == [305, 1_995])
         #expect(made.judge(Self.counts(), on: Self.platform) == .init())
     }
 

@@ -360,6 +360,7 @@ let package = Package(
             name: "SweepTests",
             dependencies: [
                 "simulate", "ConclaveCore", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation", "TestLanes",
+                "BenchmarkKit", "ConclaveClient", "ConclaveWire", "Recipes", "VirtualTime",
             ], path: "Tests/Simulation/SweepTests",
             swiftSettings: strict),
         .testTarget(

@@ -16,7 +16,12 @@ package final class VirtualWorld: @unchecked Sendable {
     }
 
     /// A test that exceeds either limit is stuck. Sessions ping for ever, so a stuck test never becomes idle.
-    private static let (timeLimit, stepLimit) = (Duration.seconds(300), 500_000)
+    package struct Limits: Sendable {
+        let time: Duration
+        let steps: Int
+
+        package init(time: Duration = .seconds(300), steps: Int = 500_000) { (self.time, self.steps) = (time, steps) }
+    }
 
     @TaskLocal static var current: VirtualWorld?
 
@@ -26,10 +31,12 @@ package final class VirtualWorld: @unchecked Sendable {
     /// Where the clients without instruments print.
     private(set) var warningLog: WarningLog?
     private var sessions: [VirtualRuntime] = []
+    private let limits: Limits
     private let stuck = OneShot<Void>()
     private var isOver = false
 
-    private init(seed: UInt64) {
+    private init(seed: UInt64, limits: Limits) {
+        self.limits = limits
         scheduler = Scheduler(seed: seed)
         network = VirtualNetwork(on: scheduler)
     }
@@ -39,9 +46,10 @@ package final class VirtualWorld: @unchecked Sendable {
     /// - Parameter fail: is called with an explanation if the body is stuck, or if it has used another thread. A stuck
     ///   body is then cancelled, and its tasks and sessions are ended.
     package static func run(
-        seed: UInt64, fail: @escaping @Sendable (String) -> Void, _ body: @concurrent @Sendable () async throws -> Void
+        seed: UInt64, limits: Limits = Limits(), fail: @escaping @Sendable (String) -> Void,
+        _ body: @concurrent @Sendable () async throws -> Void
     ) async -> Outcome {
-        let world = VirtualWorld(seed: seed)
+        let world = VirtualWorld(seed: seed, limits: limits)
         let (outcome, stopped) = (OneShot<Outcome>(), OneShot<Void>())
         await withoutActuallyEscaping(body) { body in
             $current.withValue(world) {
@@ -74,7 +82,7 @@ package final class VirtualWorld: @unchecked Sendable {
     private func runToEnd() {
         while !isOver {
             scheduler.step()
-            if scheduler.steps == Self.stepLimit { stuck.fire(()) }
+            if scheduler.steps == limits.steps { stuck.fire(()) }
         }
         scheduler.clear()
         (servers, sessions) = ([], [])
@@ -83,7 +91,7 @@ package final class VirtualWorld: @unchecked Sendable {
     private func supervise(
         _ body: @escaping @concurrent @Sendable () async throws -> Void, _ fail: @escaping @Sendable (String) -> Void
     ) async -> Outcome {
-        scheduler.at(Scheduler.start.advanced(by: Self.timeLimit)) { self.stuck.fire(()) }
+        scheduler.at(Scheduler.start.advanced(by: limits.time)) { self.stuck.fire(()) }
         let test = Task(executorPreference: scheduler) { try await body() }
         let guardian = Task(executorPreference: scheduler) { [self] in
             try await stuck.wait()

@@ -5,12 +5,12 @@ import ConclaveCore
 final class SequenceWarning: SessionLocal {
     static let threshold = ContenderName.lastSequence / 10 * 9
 
-    private let warnings = PathWarnings(every: .seconds(3_600))
+    private let warnings = OncePerInterval(.seconds(3_600))
 
     /// Warns if a recipe has just got the sequence number `number` below `parent`, and few numbers are left there.
     static func check(_ number: Int32, below parent: String, of recipe: String, _ client: ZooKeeperClient) {
         guard (threshold...ContenderName.lastSequence).contains(number),
-            client.locals[Self.self].warnings.take(about: NodeName(parent), now: client.runtime.now)
+            client.locals[Self.self].warnings.take(at: NodeName(parent), now: client.runtime.now)
         else { return }
         let reason =
             "\(ContenderName.lastSequence - number) are left, and calls fail once they are used up; move to a new path, as "

@@ -8,7 +8,7 @@ import Synchronization
 final class TimeoutWarning: SessionLocal {
     /// The timeouts at each path in the current second.
     private let recent = Mutex((counts: [NodeName: Int](), until: Instant.start))
-    private let warnings = PathWarnings(every: .seconds(60))
+    private let warnings = OncePerInterval(.seconds(60))
 
     /// Counts the error of a call that has waited at `path`, and warns if it is one of many timeouts.
     ///
@@ -25,7 +25,7 @@ final class TimeoutWarning: SessionLocal {
             recent.counts[key, default: 0] += 1
             return recent.counts[key]
         }
-        guard count == RecipeLimits.timeouts.value, state.warnings.take(about: key, now: now) else { return }
+        guard count == RecipeLimits.timeouts.value, state.warnings.take(at: key, now: now) else { return }
         let reason = "many calls have timed out; \(causes()); see docs/reference/RecipeCosts.md#overload"
         client.tell(RecipeEvent(.failed, of: recipe, at: path, reason: reason))
     }

@@ -27,6 +27,9 @@ final class KeptNode: Sendable {
         var scope: SessionScope?
         /// The table in which this node's path is reserved.
         var names: Names?
+        /// Keeps the client from closing a session that it has given up, while that session may own an instance's node.
+        /// The next session replaces the node in one transaction, so the instance stays in its directory.
+        var ticket: OpenScopes.Ticket?
     }
 
     let sessions: any SessionSource
@@ -120,8 +123,9 @@ final class KeptNode: Sendable {
     func release() async { if let removal = remove() { await client.wait(for: removal) } }
 
     private func stop() {
-        let (names, task) = state.withLock { ($0.names.take(), $0.task) }
+        let (names, task, ticket) = state.withLock { ($0.names.take(), $0.task, $0.ticket.take()) }
         unlist(from: names)
+        ticket?.leave()
         task?.cancel()
     }
 
@@ -158,6 +162,16 @@ final class KeptNode: Sendable {
             state.creation = creation
             state.names?.taken.withLock { $0[NodeName(path)] = ObjectIdentifier(self) }
         }
+        if role == .instance { protectSession(of: attempt.client) }
+    }
+
+    /// Moves ``State/ticket`` to the session that owns the node now.
+    private func protectSession(of owner: ZooKeeperClient) {
+        let closing = OneShot<Void>()
+        let ticket = owner.scopes.enter(closing)
+        // A client that the program closes need not wait, because no body runs under this ticket.
+        closing.observe { [weak ticket] in ticket?.leave() }
+        state.withLock { isKept ? exchange(&$0.ticket, with: ticket) : ticket }?.leave()
     }
 
     private func keep() async {

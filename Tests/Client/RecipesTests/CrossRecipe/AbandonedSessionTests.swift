@@ -48,6 +48,33 @@ struct AbandonedSessionTests {
         }
     }
 
+    @Test("A registration's node is replaced before the session that was given up is closed")
+    func registration() async throws {
+        try await TestServer.run { server in
+            let ensemble = try EnsembleClient(connectingTo: server.connectString)
+            var registrations: [ServiceRegistration<String>] = []
+            for number in 0..<30 {
+                let instance = ServiceInstance<String>(service: "shop", id: "\(number)", address: "a")
+                registrations.append(try await Services<String>(ensemble, at: "/services").register(instance))
+            }
+            let old = ensemble.session.sessionID
+            try await ensemble.session.create("/old", [], mode: .ephemeral)
+            try await server.interrupt(.seconds(20))
+            let observer = try await ZooKeeperClient.connect(to: server.connectString)
+            try await expectEnd(within: .seconds(3)) {
+                repeat {
+                    let count = try await observer.children(of: "/services/shop").names.count
+                    #expect(count == 30)
+                } while try await observer.exists("/old") != nil
+            }
+            for registration in registrations {
+                let owner = try await observer.exists(registration.path)?.ephemeralOwner
+                #expect(owner != nil && owner != old)
+            }
+            await expectEnd(within: .seconds(1)) { await ensemble.close() }
+        }
+    }
+
     @Test("A session that was given up stays open while its closure runs, and is closed when that closure ends")
     func runningClosure() async throws {
         try await TestServer.run { server in

@@ -40,6 +40,11 @@ package enum RecipeLimits {
         beyond: "The client follows the queue with a persistent watch instead.",
         reason: "The cost of a listing grows with the queue; the watch costs one event per change.")
 
+    package static let polledNames = Limit(
+        "items of a delay queue, or waiters on Apache's servers, that a poll lists", 64, .nodes,
+        beyond: "A waiting client that has died can delay the others until its session expires.",
+        reason: "Every waiting client polls once a second.")
+
     package static let putCredit = Limit(
         "items put before a queue with a limit is counted again", 16, .items,
         beyond: "The client counts the items again.",
@@ -255,7 +260,7 @@ package enum RecipeLimits {
             "Queues",
             [
                 largeItem, consumerIdentity, earlierDeliveries, putBatch, putBatchBytes, sharedBytes, longListing,
-                putCredit, producers,
+                polledNames, putCredit, producers,
                 readAhead, readAheadBytes,
                 keptNames,
                 spread, marks, lastAnswerSeconds,

@@ -277,7 +277,7 @@ package final class Hold: Sendable {
     }
 
     /// Ends the hold and runs `work`, which must delete the node and may change related nodes too. If there is no
-    /// connection or the outcome is unknown, `work` is retried in the background.
+    /// connection, the request is throttled or the outcome is unknown, `work` is retried in the background.
     ///
     /// - Throws: `holdLost` if the hold had already ended, or the error of `work`, in which case nothing was deleted.
     func release(to action: String, by work: @escaping Cleaner.Work) async throws(ZooKeeperError) {
@@ -289,7 +289,7 @@ package final class Hold: Sendable {
             try await work(client)
             client.repairs.end(repair)
         } catch {
-            guard error.code.isWorthReconnecting || error.code == .cancelled else {
+            guard Cleaner.retries(after: error) || error.code == .cancelled else {
                 client.repairs.end(repair)
                 throw error
             }

@@ -153,7 +153,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     if isOpen { try await work() }
                     settled.fire(())
                 } catch {
-                    guard !error.code.isWorthReconnecting, error.code != .cancelled else { throw error }
+                    guard !Cleaner.retries(after: error), error.code != .cancelled else { throw error }
                     settled.fire(())
                     // The transaction is not sent again, so delete the claim anyway, or it would block any item of this
                     // name.

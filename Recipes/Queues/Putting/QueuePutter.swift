@@ -100,7 +100,15 @@ final class QueuePutter: QueuePart {
         guard waits else { return false }
         let line = QueueLine(at: nodes.putters, of: self, note: Self.needPrefix + "\(creates.count)")
         defer { line.leave() }
-        func poll() async throws(ZooKeeperError) -> Bool? {
+        func offer(_ reading: QueuePolls.Reading) -> QueueOffer {
+            // One child may be a pin. The room that the head collects can become free when the head changes.
+            let pins = reading.items?.version != 0 || hasSeenPin.load(ordering: .relaxed) ? 1 : 0
+            let room = (settings.limit ?? .max) - max(0, Int(reading.items?.numChildren ?? 0) - pins)
+            return QueueOffer(
+                count: room / creates.count,
+                counters: [reading.items?.cversion ?? 0, reading.line?.childDeletions ?? 0])
+        }
+        func search() async throws(ZooKeeperError) -> Bool? {
             let (queue, pins) = try await statWithRetry()
             let room = (settings.limit ?? .max) - max(0, Int(queue?.numChildren ?? 0) - pins)
             // A batch at the head must be able to collect its places. Once they are free, a living head takes them.
@@ -108,7 +116,7 @@ final class QueuePutter: QueuePart {
             else { return nil }
             return try await putIfRoom(creates, waitsForPuts: true, expiry) ? true : nil
         }
-        while try await line.waitForHead(orUntil: poll) == nil {
+        while try await line.waitForHead(offer: offer, search: search) == nil {
             try await waitForRoom(for: creates.count)
             if try await putIfRoom(creates, waitsForPuts: true, expiry) { break }
         }

@@ -63,10 +63,11 @@ final class FullListing: QueueSource {
         await pipeline.send()
         let claimed = try await claims.valueIfPresent()
         let hidden = ignored + (claimed?.children.names.count ?? 0)
-        var head = try await indexed(upTo: 2 * QueueWindow.spreadLimit + hidden, try await parent.value())
+        let stat = try await parent.value()
+        var head = try await indexed(upTo: 2 * QueueWindow.spreadLimit + hidden, stat)
         if let watch = state.withLock({ $0.cached?.watch }) { watch.whenUnread(attempt.waker) } else { attempt.waker() }
         exclude(claimed, from: &head, attempt)
-        head.recheck = Self.recheck
+        head.indexedUntil = stat?.pzxid ?? .zero
         return head
     }
 
@@ -80,6 +81,20 @@ final class FullListing: QueueSource {
     }
 
     // MARK: - The index of a long queue
+
+    /// Drops the index of a client that waits behind others, so that the servers stop sending it every change.
+    ///
+    /// - Parameter wasUseful: whether the client has got items from this queue. It then keeps the index until its unread
+    ///   events have cost as much as a new listing would. An event has about twice the bytes of a name.
+    /// - Returns: whether an index was dropped.
+    func rest(beside queue: Stat, wasUseful: Bool) -> Bool {
+        state.withLock { state -> CachedIndex? in
+            guard let index = state.cached?.index, !wasUseful || 2 * index.lag(behind: queue) > index.count else {
+                return nil
+            }
+            return state.cached.take()
+        } != nil
+    }
 
     private func indexed(upTo limit: Int, _ parent: Stat?) async throws(ZooKeeperError) -> QueueHead {
         if let parent, let head = cachedHead(upTo: limit, parent, client.connectionNumber) { return head }

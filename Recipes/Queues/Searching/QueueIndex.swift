@@ -50,5 +50,8 @@ struct QueueIndex: Sendable {
     ///
     /// Events can be missing: servers send none for children that the client may not read, and on Apache ZooKeeper 3.8
     /// another watch on the same path cancels a persistent watch.
-    func covers(_ parent: Stat) -> Bool { parent.czxid == created && changes &- parent.cversion >= 0 }
+    func covers(_ parent: Stat) -> Bool { parent.czxid == created && lag(behind: parent) <= 0 }
+
+    /// Returns how many of the changes that the parent's `Stat` counts have not been applied yet.
+    func lag(behind parent: Stat) -> Int { Int(parent.cversion &- changes) }
 }

@@ -15,6 +15,7 @@ final class QueueReader: QueuePart {
         var draws = 0
         /// How many items the calls in progress want.
         var demand = 0
+        var hasWon = false
         let random: RuntimeRandom
     }
 
@@ -42,10 +43,16 @@ final class QueueReader: QueuePart {
 
     var skipped: Set<NodeName> { state.withLock { $0.window.skipped } }
 
+    /// Tells the reader that its calls wait behind other clients; see ``FullListing/rest(beside:wasUseful:)``.
+    func rest(beside queue: Stat) { listing.rest(beside: queue, wasUseful: state.withLock { $0.hasWon }) }
+
     // Each drawn item must be passed to one of the following methods; see ``QueueWindow``.
 
     func recordWins(_ won: [QueueCandidate]) {
-        state.withLock { for candidate in won { $0.window.recordWin(candidate) } }
+        state.withLock { state in
+            state.hasWon = true
+            for candidate in won { state.window.recordWin(candidate) }
+        }
     }
     func recordLoss(_ candidate: QueueCandidate) { state.withLock { $0.window.recordLoss(candidate) } }
     func giveBack(_ untried: [QueueCandidate]) { state.withLock { $0.window.giveBack(untried) } }

@@ -28,8 +28,9 @@ package struct QueueHead: Sendable {
     var first: (name: String, node: NodeData)?
     /// The name that the next item will get if its producer uses this client's layout.
     var nextName: String?
-    /// How soon to list again although no watch has fired.
-    var recheck: Duration?
+    /// The queue's last change, if a persistent watch follows the queue. Such a watch can miss later changes, so a waiter
+    /// must compare this with the queue's `Stat` now and then; see ``FullListing/recheck``.
+    var indexedUntil: Zxid?
 
     mutating func exclude(claims: [String]) {
         let claimed = Set(names: claims)

@@ -158,10 +158,11 @@ final class QueueTransactions: QueuePart {
         var mayHave = false
         do throws(ZooKeeperError) {
             while true {
+                var isSending = false
                 do throws(ZooKeeperError) {
                     var zxid = mayHave ? try await client.findWrite(of: id, at: path)?.czxid : nil
                     if zxid == nil {
-                        mayHave = true
+                        (mayHave, isSending) = (true, true)
                         let results = try await perform(operations, on: [candidate])
                         guard case .dataSet(let stat)? = results.last else {
                             throw ZooKeeperError(.protocolViolation, path: path)
@@ -173,7 +174,8 @@ final class QueueTransactions: QueuePart {
                     if let zxid, client.isHolding { return zxid }
                     throw ZooKeeperError(.connectionLoss, path: path)
                 } catch {
-                    mayHave = error.isOutcomeUnknown || error.code.isWorthReconnecting
+                    // A refused read does not prove that there is no claim.
+                    if isSending { mayHave = error.isOutcomeUnknown || error.code.isWorthReconnecting }
                     try await recover(from: error)
                 }
             }

@@ -3,25 +3,46 @@ import ConclaveCore
 
 /// Lets the consumers of an empty queue wait in a ``QueueLine``, whose head watches the queue.
 struct QueueWaiter: QueuePart {
+    private typealias DueTimes = (lastChange: Zxid, milliseconds: [Int64])
+
+    private static var pauseAfterThrottling: Duration { .milliseconds(250) }
+
     let reader: QueueReader
 
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
 
     /// Calls `getNow` until it returns a value, waiting in the line of consumers between attempts. If `waits` is false,
-    /// tries only once.
+    /// tries only once. A call that waits is not ended by a throttled request.
     func get<Value: Sendable>(
         waits: Bool, _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
     ) async throws(ZooKeeperError) -> Value? {
+        guard waits else { return try await getNow(nil) }
+        while true {
+            do throws(ZooKeeperError) {
+                return try await wait(getNow)
+            } catch let error where error.code == .throttled && !error.isOutcomeUnknown {
+                report(error, "the consumer tries again")
+                // If the sleep is cancelled, the next request throws `cancelled`.
+                try? await client.runtime.sleep(for: Self.pauseAfterThrottling)
+            }
+        }
+    }
+
+    private func wait<Value: Sendable>(
+        _ getNow: (QueueSnapshot?) async throws(ZooKeeperError) -> Value?
+    ) async throws(ZooKeeperError) -> Value {
         // The session may be giving back the item of an interrupted claim, which then keeps its place in the order.
-        if waits { try await client.awaitCleanup(at: nodes.state) }
+        try await client.awaitCleanup(at: nodes.state)
         if let got = try await getNow(nil) { return got }
-        guard waits else { return nil }
         let line = QueueLine(at: nodes.takers, of: self, note: settings.identity)
         defer { line.leave() }
+        var dueTimes: DueTimes?
         while true {
-            let found = try await line.waitForHead { () throws(ZooKeeperError) in
-                try await mayHaveItem() ? try await getNow(nil) : nil
+            let found = try await line.waitForHead { reading throws(ZooKeeperError) in
+                try await offer(in: reading, &dueTimes)
+            } search: { () throws(ZooKeeperError) in
+                try await getNow(nil)
             }
             if let found { return found }
             let snapshot = try await waitForItem()
@@ -31,15 +52,28 @@ struct QueueWaiter: QueuePart {
         }
     }
 
-    /// Returns whether a search is worth its requests. Unlike a search, this does not read the ignored items again.
-    private func mayHaveItem() async throws(ZooKeeperError) -> Bool {
-        var search = QueueSearch(size: 1, excluded: reader.ignored, ordering: settings.ordering)
-        search.wanted = QueueWindow.spreadLimit + search.excluded.count
-        try await makeAttempt().repeating { () throws(ZooKeeperError) in
-            search.list(try await reader.source.list(for: search))
+    /// Returns how many items a poll shows to be free. In a long delay queue it shows none, because only a listing
+    /// could tell which items are due.
+    ///
+    /// - Parameter dueTimes: the last listing of a short delay queue, which is renewed if the queue has changed.
+    private func offer(
+        in reading: QueuePolls.Reading, _ dueTimes: inout DueTimes?
+    ) async throws(ZooKeeperError) -> QueueOffer {
+        guard let items = reading.items else { return QueueOffer(count: 0, counters: []) }
+        reader.rest(beside: items)
+        var count = Int(items.numChildren)
+        let claimed = Int(reading.claims?.numChildren ?? 0)
+        if settings.ordering == .due, count > claimed {
+            guard count <= RecipeLimits.polledNames.value else { return QueueOffer(count: 0, counters: []) }
+            if dueTimes?.lastChange != items.pzxid {
+                let head = QueueHead(try await client.childrenIfPresent(of: nodes.items), ordering: .due)
+                dueTimes = (items.pzxid, head.names.map(\.rank))
+            }
+            let now = client.runtime.wallTime.milliseconds
+            count = dueTimes?.milliseconds.count { $0 <= now } ?? 0
         }
-        if search.names.isEmpty { return !search.hasListedAll }
-        return !search.next(now: client.runtime.wallTime.milliseconds).isEmpty
+        return QueueOffer(
+            count: count - claimed, counters: [items.childCreations, reading.claims?.childCreations ?? 0])
     }
 
     /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.

@@ -20,6 +20,12 @@ package enum RecipeLimits {
         beyond: "The interrupted delivery counts as an attempt.",
         reason: "Undoing a delivery costs one write per earlier delivery, all in one transaction.")
 
+    package static let pausedClaimBytes = Limit(
+        "paths of the claims that one session keeps for paused items", 262_144, .bytes,
+        beyond:
+            "Further items pause without a claim. Searches then cost more, and earlier releases deliver them sooner.",
+        reason: "That is about 6,000 claims. Apache's servers list them all in the transaction that ends the session.")
+
     package static let putBatch = Limit(
         "items put, or ids generated, in one transaction", 100, .items,
         beyond: "The others follow in further transactions.",
@@ -259,7 +265,8 @@ package enum RecipeLimits {
         (
             "Queues",
             [
-                largeItem, consumerIdentity, earlierDeliveries, putBatch, putBatchBytes, sharedBytes, longListing,
+                largeItem, consumerIdentity, earlierDeliveries, pausedClaimBytes, putBatch, putBatchBytes, sharedBytes,
+                longListing,
                 polledNames, putCredit, producers,
                 readAhead, readAheadBytes,
                 keptNames,

@@ -110,12 +110,11 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// that were handed out too often go to the ``deadLetters``.
     ///
     /// If the task is cancelled or the client is closed while the body runs, the item is given back even if the body
-    /// returns, and that delivery does not count towards the delivery limit. A body that has completed its work can say
-    /// so with ``QueueDelivery/finish()``.
+    /// returns. That delivery counts towards the delivery limit only if the body returns, and the client then warns. A
+    /// body that has completed its work can say so with ``QueueDelivery/finish()``.
     ///
     /// - Parameters:
-    ///   - pauses: the backoff before a failed item is delivered again. This client keeps its claim meanwhile. If its
-    ///     session ends, other consumers can take the item.
+    ///   - pauses: how long a failed item waits before it is delivered again. Other items do not wait for it.
     ///   - onFailure: called when the body throws or a claim is lost.
     ///   - end: triggers a graceful shutdown. When it returns or throws, the current item is finished and the call
     ///     returns. If `end` is given, cancellation also makes the call return instead of throwing.

@@ -270,7 +270,7 @@ package final class Hold: Sendable {
     /// Ends the hold as released without deleting its node.
     ///
     /// - Throws: `holdLost` if the hold had already ended.
-    func releaseKeepingNode() throws(ZooKeeperError) {
+    private func releaseKeepingNode() throws(ZooKeeperError) {
         noticeLapse()
         guard finish(.released) else { throw lostError() }
         monitors.stop()

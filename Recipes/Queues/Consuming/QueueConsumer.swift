@@ -36,51 +36,48 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
     /// Claims and handles one item at a time. Returns at a graceful shutdown, and throws if a claim fails or the
     /// task is cancelled.
     func run(_ body: Body) async throws(ZooKeeperError) {
-        var failures = 0
         while !shutdown.isRequested {
             // An item claimed just as the shutdown begins is still handled, because its delivery has been counted.
             let claimed = try await shutdown.interrupting { () throws(ZooKeeperError) in
                 try await core.taker.claim(.until(.never))
             }
             guard case let delivery?? = claimed else { return }
-            failures = try await handle(delivery, body) ? 0 : failures + 1
+            try await handle(delivery, body)
             // Wait until the delivery's outcome is recorded, because the client may be closed as soon as `run` returns.
             await delivery.waitUntilSettled()
-            let rest = failures == 0 ? .zero : pauses.rest(afterFailures: failures)
-            guard rest > .zero else { continue }
-            // If the sleep is cancelled, the next claim throws `cancelled`.
-            _ = try? await shutdown.interrupting { try await core.client.runtime.sleep(for: rest) }
         }
     }
 
-    /// Runs the body, and then finishes the item or gives it back. Returns whether the item was handled without an
-    /// error.
-    private func handle(_ delivery: QueueDelivery<Item>, _ body: Body) async throws(ZooKeeperError) -> Bool {
-        // The body's error, if it has failed by itself and so the delivery counts.
+    /// Runs the body, and then finishes the item or gives it back.
+    private func handle(_ delivery: QueueDelivery<Item>, _ body: Body) async throws(ZooKeeperError) {
+        // The body's error, if it has failed by itself.
         var failure: (any Error)?
+        // SAFETY: The reference is used only inside the scope below, which this task awaits, and `isCancelled` may be
+        // read on any thread.
+        let consumer = withUnsafeCurrentTask(body: \.self)
         do {
             try await delivery.hold.scope {
+                var hasReturned = false
                 do {
                     try await body(delivery)
+                    hasReturned = true
                     // A cancelled body may have left out a part of its work, unless it has ended the delivery itself.
                     if delivery.hold.isLive { try Task.checkCancellation() }
                 } catch {
-                    let isStop = await shutdown.isStop(error, on: core.client)
+                    let hasCancelledItself =
+                        Task.isCancelled && consumer?.isCancelled != true && !core.client.scopes.isClosing
+                        && delivery.hold.loss == nil
+                    let isStop = hasCancelledItself ? false : await shutdown.isStop(error, on: core.client)
                     if !isStop { failure = error }
                     // A body that was cancelled because the claim was lost has nothing to give back.
                     guard delivery.hold.isLive else { throw error }
-                    if isStop {
-                        try await delivery.putBack()
-                    } else {
-                        try await delivery.giveBack(after: pauses.pause(afterDelivery: delivery.count))
-                    }
+                    try await giveBack(delivery, isStop: isStop, hasReturned: hasReturned)
                     throw error
                 }
                 guard delivery.hold.isLive else { return }
                 // Finish the item even if the task is cancelled from now on, because the client may be closed next.
                 try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.finish() }
             }
-            return true
         } catch {
             let isCancelled = Task.isCancelled
             let isStopping = shutdown.isRequested || core.client.scopes.isClosing
@@ -89,9 +86,21 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                 core.report(failure, "delivery \(delivery.count) of the item \(delivery.name) has failed")
                 onFailure?(delivery, failure)
             }
-            if isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
             // The failure of one item does not stop the consumer. The next claim throws if the session is over.
-            return false
+            if isCancelled { throw ZooKeeperError(.cancelled, path: core.settings.path) }
         }
+    }
+
+    /// - Parameter isStop: whether the body has ended because its consumer is being stopped.
+    private func giveBack(_ delivery: QueueDelivery<Item>, isStop: Bool, hasReturned: Bool) async throws(ZooKeeperError)
+    {
+        guard isStop else { return try await delivery.fail(pausing: pauses) }
+        guard hasReturned else { return try await delivery.putBack() }
+        // Such a body may have done all its work. If the delivery did not count, it could be repeated for ever.
+        let reason =
+            "the closure has returned after its cancellation, so delivery \(delivery.count) of the item "
+            + "\(delivery.name) counts, and the item is given back; call finish() if the work is complete"
+        core.client.tell(RecipeEvent(.failed, of: "queue", at: core.settings.path, reason: reason))
+        try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.giveBack() }
     }
 }

@@ -19,18 +19,20 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     private let queue: QueueTransactions
     private let candidate: QueueCandidate
     private let bytes: [UInt8]
+    /// The id in the claim's node.
+    private let claim: AttemptID
     /// The zxid that created the claim.
     private let claimed: Zxid
     /// Fires when the servers have replied to the request that ends the claim; `nil` until that request is started.
     private let settlement = Mutex<OneShot<Void>?>(nil)
 
-    init(_ got: DrawnItem<Item>, claimed: Zxid, _ queue: QueueTransactions) {
+    init(_ got: DrawnItem<Item>, claim: AttemptID, at claimed: Zxid, _ queue: QueueTransactions) {
         item = got.item
         name = got.candidate.name.text
         count = Int(got.candidate.version) + 1
         self.queue = queue
         bytes = got.bytes
-        self.claimed = claimed
+        (self.claim, self.claimed) = (claim, claimed)
         candidate = got.candidate.afterClaim
         // Every claim of an item has the same name; the item's version tells them apart.
         hold = Hold(
@@ -63,24 +65,31 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         try await end(by: [
             .delete(hold.path, version: nil), .delete(queue.nodes.item(candidate.name), version: candidate.version),
         ])
+        queue.client.locals[RetryTimers.self].succeeded(in: queue.nodes, queue.client)
     }
 
     /// Gives the item back after a pause, during which no consumer gets it. An item that has reached the delivery limit
     /// goes to the dead letters.
     ///
-    /// This delivery ends at once. The item becomes free earlier if this client's session ends.
+    /// This delivery ends at once. The pause is stored on the servers, so it outlasts this client. Only releases up to
+    /// 0.3.0 and other libraries can get the item earlier. Costs one request now, and four when the pause is over.
     ///
     /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack(after pause: Duration) async throws(ZooKeeperError) {
+        try await giveBack(after: pause, backsOff: false)
+    }
+
+    /// Gives the item back because its work has failed; see ``RetryPauses``.
+    package func fail(pausing pauses: RetryPauses) async throws(ZooKeeperError) {
+        let pause = pauses.pause(afterDelivery: count)
+        if pause > .zero { queue.client.locals[RetryTimers.self].failed(in: queue.nodes, pauses, queue.client) }
+        try await giveBack(after: pause, backsOff: true)
+    }
+
+    private func giveBack(after pause: Duration, backsOff: Bool) async throws(ZooKeeperError) {
         guard pause > .zero, !isLast else { return try await giveBack() }
-        // The claim node stays until the pause is over, which keeps other consumers from the item.
-        try hold.releaseKeepingNode()
-        let (runtime, path) = (queue.client.runtime, hold.path)
-        Task.detached(executorPreference: runtime.executor) { [weak client = queue.client, claimed] in
-            // This task is never cancelled. If the client is deallocated meanwhile, the end of its session removes the
-            // claim.
-            try? await runtime.sleep(for: pause)
-            client?.removeIfOwned(path, incarnation: claimed)
+        try await end { [queue, candidate, claim] () async throws(ZooKeeperError) in
+            try await StoredPauses(transactions: queue).store(pause, of: candidate, claim: claim, backsOff: backsOff)
         }
     }
 
@@ -136,7 +145,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         try await end { [queue] () async throws(ZooKeeperError) in _ = try await queue.perform(operations) }
     }
 
-    /// Ends the claim by running `work`, which removes the claim node in one transaction. `work` is retried in the
+    /// Ends the claim by running `work`, which removes the claim node or hands it to ``RetryTimers``. `work` is retried in the
     /// background while its outcome is unknown.
     private func end(by work: @escaping @Sendable () async throws(ZooKeeperError) -> Void) async throws(ZooKeeperError)
     {

@@ -2,7 +2,8 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Decodes the items that a consumer has drawn, and moves those that cannot be delivered to the dead letters.
+/// Decodes the items that a consumer has drawn. It withholds those that are paused, and moves those that cannot be
+/// delivered to the dead letters.
 struct QueueScreen<Item: QueueItem>: QueuePart {
     let reader: QueueReader
     let transactions: QueueTransactions
@@ -18,8 +19,21 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
     {
         while true {
             let candidates = try await reader.draw(upTo: count, from: snapshot)
-            let drawn = try await deliverable(candidates, claims: claims)
+            let drawn = try await deliverable(withoutPaused(candidates), claims: claims)
             if candidates.isEmpty || !drawn.isEmpty { return drawn }
+        }
+    }
+
+    private func withoutPaused(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [QueueCandidate] {
+        do {
+            let paused = try await StoredPauses(transactions: transactions).withhold(candidates)
+            guard !paused.isEmpty else { return candidates }
+            // This also drops the other items that were read ahead, because they may have been adopted too.
+            reader.giveBack(paused)
+            return candidates.filter { !paused.contains($0) }
+        } catch {
+            reader.giveBack(candidates)
+            throw error
         }
     }
 

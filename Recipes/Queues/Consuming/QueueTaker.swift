@@ -16,7 +16,9 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
         guard count > 0 else { return [] }
         return try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> [Item]? in
-            try await QueueWaiter(reader: reader).get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
+            try await QueueWaiter(reader: reader, pauses: StoredPauses(transactions: transactions)).get(
+                waits: waitPolicy.waits
+            ) { snapshot throws(ZooKeeperError) in
                 try await takeNow(upTo: count, snapshot)?.map(\.item)
             }
         }
@@ -26,7 +28,9 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
     func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
         try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
-            try await QueueWaiter(reader: reader).get(waits: waitPolicy.waits) { snapshot throws(ZooKeeperError) in
+            try await QueueWaiter(reader: reader, pauses: StoredPauses(transactions: transactions)).get(
+                waits: waitPolicy.waits
+            ) { snapshot throws(ZooKeeperError) in
                 try await claimNow(snapshot)
             }
         }
@@ -88,10 +92,10 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
             }
             guard let got = drawn.first else { return nil }
             do throws(ZooKeeperError) {
-                let zxid = try await settle(&drawn) { () async throws(ZooKeeperError) in
+                let claim = try await settle(&drawn) { () async throws(ZooKeeperError) in
                     try await transactions.claim(got.candidate)
                 }
-                if let zxid { return QueueDelivery(got, claimed: zxid, transactions) }
+                if let claim { return QueueDelivery(got, claim: claim.id, at: claim.zxid, transactions) }
             } catch {
                 // Another library has put an item so large that the claim exceeds the request size limit. Skip it; it
                 // can only be taken.

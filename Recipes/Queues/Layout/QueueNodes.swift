@@ -13,6 +13,8 @@ import RecipeLayouts
 /// │  └─ qn-0000000041      ephemeral: a consumer has the item; holds the attempt id and the consumer's identity
 /// ├─ marks
 /// │  └─ 1f0e…              ephemeral: the id of a client's last put or take, which it reads after a lost reply
+/// ├─ _pauses
+/// │  └─ qn-0000000041-ms   persistent: the item must wait for this many milliseconds from this node's last change
 /// ├─ takers                a lock that orders the consumers waiting for an item
 /// └─ putters               a lock that orders the producers waiting for room
 /// jobs-dead                a queue of the items that were delivered too often or could not be decoded
@@ -26,6 +28,7 @@ package struct QueueNodes: Hashable, Sendable {
     package var state: String { items + QueueMarks.stateSuffix }
     package var claims: String { state + QueueStateChild.claims.suffix }
     package var marks: String { state + QueueStateChild.marks.suffix }
+    package var pauses: String { state + QueueStateChild.pauses.suffix }
     package var takers: String { state + QueueStateChild.takers.suffix }
     package var putters: String { state + QueueStateChild.putters.suffix }
     package var dead: String { items + QueueMarks.deadSuffix }
@@ -38,4 +41,17 @@ package struct QueueNodes: Hashable, Sendable {
     package func item(_ name: QueueItemName) -> String { NodePath.text(of: name.text, below: items) }
 
     package func claim(_ name: QueueItemName) -> String { NodePath.text(of: name.text, below: claims) }
+
+    /// Without this suffix, the console and the metrics would take a pause's record for an item.
+    private static let pauseSuffix = "-ms"
+
+    package func pause(_ name: QueueItemName) -> String {
+        NodePath.text(of: name.text + Self.pauseSuffix, below: pauses)
+    }
+
+    /// Returns the item whose pause the record with this name stores.
+    func item(ofPause record: String, ordering: QueueOrdering) -> QueueItemName? {
+        guard record.hasSuffix(Self.pauseSuffix) else { return nil }
+        return QueueItemName(String(record.dropLast(Self.pauseSuffix.count)), ordering: ordering)
+    }
 }

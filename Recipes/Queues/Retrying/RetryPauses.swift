@@ -1,8 +1,11 @@
 /// How long failed items wait before they are handed out again.
 ///
-/// A failed item is delivered again after a pause that grows with each delivery: 1, 4, 16 and 64 seconds by default. A
-/// consumer that keeps failing also backs off before it claims another item, from a tenth of a second up to half a
-/// minute, so that an outage does not fail every item in the queue. The first success resets that backoff.
+/// A failed item is delivered again after a pause that grows with each delivery: 1, 4, 16 and 64 seconds by default. The
+/// pause is stored on the servers, so it outlasts its consumer.
+///
+/// While all of a consumer's deliveries fail, it lets its failed items be retried only one at a time, so that an outage
+/// does not turn them all into dead letters. The interval doubles with each such retry, from a tenth of ``first`` to a
+/// tenth of ``longest``. The first success releases all items whose pause is over. Items that have not failed never wait.
 public struct RetryPauses: Hashable, Sendable {
     /// The pause after the first delivery. Each further pause is four times as long as the previous pause.
     public var first: Duration
@@ -23,8 +26,8 @@ public struct RetryPauses: Hashable, Sendable {
         grown(from: first, by: 4, times: count - 1, to: longest)
     }
 
-    /// Returns how long a consumer backs off after `count` consecutive failures. `count` is at least 1.
-    package func rest(afterFailures count: Int) -> Duration {
+    /// Returns the time until the next retry, after `count` retries without a success. `count` is at least 1.
+    func interval(afterRetries count: Int) -> Duration {
         grown(from: first / 10, by: 2, times: count - 1, to: longest / 10)
     }
 

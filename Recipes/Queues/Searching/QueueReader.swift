@@ -39,7 +39,12 @@ final class QueueReader: QueuePart {
     var draws: Int { state.withLock { $0.draws } }
 
     /// The items whose presence does not end a wait; see ``QueueWindow/ignored``.
-    var ignored: Set<NodeName> { state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] } }
+    var ignored: Set<NodeName> {
+        hidden.union(state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] })
+    }
+
+    /// The paused items that have no claim; see ``PausedItem/claim``.
+    private var hidden: Set<NodeName> { client.locals[RetryTimers.self].hidden(in: nodes) }
 
     var skipped: Set<NodeName> { state.withLock { $0.window.skipped } }
 
@@ -92,6 +97,7 @@ final class QueueReader: QueuePart {
     /// - Returns: the serial number of the search, and whether it found a free item.
     private func readAhead(_ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> (Int, Bool) {
         var seen: QueueHead?
+        let hidden = hidden
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
@@ -100,7 +106,7 @@ final class QueueReader: QueuePart {
             // needs a listing made after its own start.
             if snapshot?.draws == state.draws - 1 { seen = snapshot?.free }
             var random = state.random
-            let search = state.window.search(for: state.demand, using: &random)
+            let search = state.window.search(for: state.demand, without: hidden, using: &random)
             let shared = SharedSearch(number: state.window.searches)
             state.search = shared
             return (shared, search, state.incarnation == nil)

@@ -66,9 +66,11 @@ package struct QueueWindow: Sendable {
 
     /// Starts the next search, and moves the cached names into it.
     ///
-    /// - Parameter count: how many items are wanted now.
+    /// - Parameters:
+    ///   - count: how many items are wanted now.
+    ///   - hidden: items that have no claim and must not be delivered yet.
     package mutating func search(
-        for count: Int = 1, using random: inout some RandomNumberGenerator
+        for count: Int = 1, without hidden: Set<NodeName> = [], using random: inout some RandomNumberGenerator
     ) -> QueueSearch {
         defer { names = [] }
         searches += 1
@@ -77,10 +79,12 @@ package struct QueueWindow: Sendable {
         var search = QueueSearch(
             names: isFresh || spread > tuning.keepsNamesUpToSpread ? [] : names.filter { !inFlight.contains($0.text) },
             size: isFresh ? 1 : size(for: count),
-            offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random), excluded: inFlight,
+            offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random),
+            excluded: hidden.isEmpty ? inFlight : hidden.union(inFlight),
             ordering: ordering)
         // A lone consumer's names do not go stale, so it lists enough for several reads.
         (search.wanted, search.spread) = (spread == 1 ? max(search.size, 8 * chunk) : search.size, spread)
+        search.wanted += hidden.count
         winsToNarrow = spread == 1 ? 8 : 8 * min(count, search.size, tuning.itemsPerRace)
         return search
     }

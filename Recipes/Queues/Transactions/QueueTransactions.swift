@@ -148,8 +148,8 @@ final class QueueTransactions: QueuePart {
         client.cleaner.run(work, for: repair)
     }
 
-    /// Claims a free item, and returns the zxid that created the claim.
-    func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> Zxid {
+    /// Claims a free item, and returns the id in the claim and the zxid that created it.
+    func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> (id: AttemptID, zxid: Zxid) {
         let id = AttemptID(drawnBy: client)
         let path = nodes.claim(candidate.name)
         let operations = nodes.claiming(
@@ -171,7 +171,7 @@ final class QueueTransactions: QueuePart {
                     }
                     // Return the claim only while the session is certainly alive. Otherwise reconnect and look for the
                     // claim again.
-                    if let zxid, client.isHolding { return zxid }
+                    if let zxid, client.isHolding { return (id, zxid) }
                     throw ZooKeeperError(.connectionLoss, path: path)
                 } catch {
                     // A refused read does not prove that there is no claim.

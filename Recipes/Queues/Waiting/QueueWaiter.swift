@@ -8,6 +8,7 @@ struct QueueWaiter: QueuePart {
     private static var pauseAfterThrottling: Duration { .milliseconds(250) }
 
     let reader: QueueReader
+    let pauses: StoredPauses
 
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
@@ -45,6 +46,7 @@ struct QueueWaiter: QueuePart {
                 try await getNow(nil)
             }
             if let found { return found }
+            pauses.sweep()
             let snapshot = try await waitForItem()
             // There is an item for the next waiter too, so let that waiter proceed in parallel.
             if snapshot?.hasSeveral == true { line.giveUpHead() }
@@ -76,7 +78,7 @@ struct QueueWaiter: QueuePart {
             count: count - claimed, counters: [items.childCreations, reading.claims?.childCreations ?? 0])
     }
 
-    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.
+    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read, has skipped or has paused.
     ///
     /// - Returns: the listing that shows the item; `nil` if the caller has to search beyond the head of a long queue.
     private func waitForItem() async throws(ZooKeeperError) -> QueueSnapshot? {
@@ -85,6 +87,7 @@ struct QueueWaiter: QueuePart {
         while true {
             do throws(ZooKeeperError) {
                 let draws = reader.draws
+                client.locals[RetryTimers.self].whenRevealed(in: nodes, attempt.waker)
                 var ignored = reader.ignored
                 let free = try await reader.source.watch(ignored: ignored.count, predicted: predicted, attempt)
                 // The queue's node may have been recreated meanwhile, and an ignored name given to a new item.

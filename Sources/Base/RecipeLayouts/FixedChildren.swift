@@ -31,4 +31,8 @@ package enum WorkerSlotsChild: String, FixedChildren { case slots, queue }
 /// item, for each item that a consumer has taken.
 package enum LockingQueueChild: String, FixedChildren { case entries, taken }
 /// A queue's bookkeeping nodes. Their parent is a sibling of the queue, whose name ends in ``QueueMarks/stateSuffix``.
-package enum QueueStateChild: String, FixedChildren { case claims, marks, takers, putters }
+package enum QueueStateChild: String, FixedChildren {
+    case claims, marks, takers, putters
+    /// A lock's key never becomes a name that begins with an underscore, and the list of other such names is fixed.
+    case pauses = "_pauses"
+}

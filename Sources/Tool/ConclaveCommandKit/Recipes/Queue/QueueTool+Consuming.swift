@@ -133,22 +133,15 @@ enum QueueForm: Equatable {
     }
 }
 
-/// What a consumer has done so far, over all of its sessions.
-struct ConsumerProgress {
-    /// The number of items still to process, or `nil` if there is no limit.
-    var left: Int?
-    /// How many commands have failed in a row.
-    var failures = 0
-}
-
 extension QueueTool {
     /// Runs the command for one item after the other.
+    ///
+    /// - Parameter left: the number of items still to process in this and later sessions, or `nil` for no limit.
     static func consume(
-        _ queue: ToolQueue, _ client: ZooKeeperClient, _ words: [String], _ progress: inout ConsumerProgress,
+        _ queue: ToolQueue, _ client: ZooKeeperClient, _ words: [String], _ left: inout Int?,
         _ path: String, _ grace: Duration, _ context: ToolContext
     ) async throws -> Int32 {
-        let pauses = RetryPauses()
-        while progress.left != 0 {
+        while left != 0 {
             let delivery = try await queue.receive(nil)
             var environment = context.environment
             ItemVariables.set("CONCLAVE_ITEM", to: delivery.item, in: &environment)
@@ -160,8 +153,7 @@ extension QueueTool {
             switch result {
             case .ended(status: 0):
                 try await delivery.finish()
-                progress.left = progress.left.map { $0 - 1 }
-                progress.failures = 0
+                left = left.map { $0 - 1 }
             case .ended(let status):
                 context.console.errorLine("\(Tool.name) queue: \(words[0]) ended with \(status) for \(delivery.name)")
                 // A command that was stopped by a signal has not failed, so put the item back without a retry delay.
@@ -169,11 +161,7 @@ extension QueueTool {
                     try await delivery.putBack()
                     break
                 }
-                progress.failures += 1
-                try await delivery.giveBack(after: pauses.pause(afterDelivery: delivery.count))
-                // Back off before the next item. A service that the command needs may be down, so further items would
-                // fail too.
-                try await Task.sleep(for: pauses.rest(afterFailures: progress.failures), clock: .continuous)
+                try await delivery.fail(pausing: RetryPauses())
             // The claim was lost, so whichever consumer gets the item next retries it. Dropping the delivery releases
             // the item.
             case .lost, .revoked: break

@@ -68,8 +68,10 @@ package enum QueueTool: ToolCommand {
             CONCLAVE_FENCING_TOKEN holds a fencing token.
 
             If COMMAND exits with status 0, the item is removed. If COMMAND fails or this process dies, the item is \
-            redelivered to any consumer. Retries after failures are delayed by 1, 4, 16 and 64 seconds. An item that \
-            fails too often moves to the dead-letter queue PATH-dead.
+            redelivered to any consumer. Retries after failures are delayed by 1, 4, 16 and 64 seconds, even if this \
+            process exits, and other items do not wait for them. While COMMAND fails for every item, the failed items \
+            are retried one at a time, up to 30 seconds apart. An item that fails too often moves to the dead-letter \
+            queue PATH-dead.
 
             \(LockTool.supervision)
 
@@ -105,12 +107,12 @@ package enum QueueTool: ToolCommand {
         }
         if action == "consume" {
             let words = arguments.command ?? []
-            var progress = ConsumerProgress(left: count)
+            var left = count
             // Items claimed by a lost session are redelivered, to this consumer or to another.
             return try await ConnectionOptions.withSessions(arguments, context) { client in
                 do {
                     return try await consume(
-                        form.queue(settings(client)), client, words, &progress, path, grace, context)
+                        form.queue(settings(client)), client, words, &left, path, grace, context)
                 } catch let error as ZooKeeperError {
                     // After a signal that was forwarded to the command, exit instead of resuming with a new session.
                     guard let signal = context.interrupts.handled else { throw error }

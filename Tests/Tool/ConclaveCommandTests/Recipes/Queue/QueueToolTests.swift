@@ -56,10 +56,13 @@ struct QueueToolTests {
             let command = ["--", "sh", "-c", "test \"$CONCLAVE_ITEM\" != bad"]
             let error = "conclave queue: sh ended with 1 for qn-0000000000\n"
             let consume = ["queue", "consume", "/q/c", "--deliveries", "2", "--count"]
-            // What was given back comes again after those that had been read ahead.
-            #expect(await tool.run(consume + ["2"] + command) == .init(status: 0, output: "", errors: error))
+            let first = await tool.run(consume + ["2"] + command)
+            // The failed item's pause outlasts the first consumer, and the second one waits for its end.
+            async let running = ToolFixture(server: server.connectString).run(consume + ["1"] + command)
+            try await tool.poll("queue", "size", "/q/c-dead") { $0.output == "1\n" }
             #expect(await tool.run("queue", "put", "/q/c", "best").status == 0)
-            #expect(await tool.run(consume + ["1"] + command) == .init(status: 0, output: "", errors: error))
+            let second = await running
+            #expect(first.status == 0 && second.status == 0 && first.errors + second.errors == error + error)
             #expect(await tool.run("queue", "size", "/q/c").output == "0\n")
             #expect(await tool.run("queue", "retry", "/q/c").output == "1\n")
             #expect(await tool.run("queue", "size", "/q/c-dead").output == "0\n")

@@ -25,6 +25,8 @@ final class MultiLockContender {
     /// For each lock, the children that only look like contenders.
     private var foreignNodes: [ForeignNodes]
     private var rounds = 0
+    /// The attempt's turns among the calls that have waited for a cleanup. They end when the transaction has been sent.
+    private var turns: [PendingCleanup.Turn] = []
 
     /// - Parameter members: the locks to acquire. There must be at least one, and their paths must be distinct.
     init(_ attempt: Attempt, _ members: [MultiLock.Member], identity: [UInt8], report: PositionReport?) {
@@ -44,7 +46,8 @@ final class MultiLockContender {
     ///   taken.
     func run() async throws(ZooKeeperError) -> (nodes: [HeldNode], czxid: Zxid)? {
         do throws(ZooKeeperError) {
-            for member in members { try await client.awaitCleanup(at: member.path) }
+            turns = try await client.awaitTurns(at: members.map(\.path))
+            if attempt.isTry { turns = [] }
             // A non-blocking attempt reads first, so that it writes nothing while a lock is taken.
             if attempt.isTry, isTaken(try await list()) { return nil }
             while true {
@@ -193,12 +196,16 @@ final class MultiLockContender {
         phase = .unknown
         let results: [OperationResult]
         do throws(ZooKeeperError) {
-            results = try await client.transaction(
+            var pipeline = Pipeline(client)
+            let answer = pipeline.transaction(
                 members.map { member in
                     .create(
                         NodePath.text(of: "_c_\(id.text)-\(member.kind.mark)", below: member.path), identity,
                         mode: .ephemeralSequential, acl: attempt.acl)
                 })
+            await pipeline.send()
+            turns = []
+            results = try await answer.value()
         } catch {
             if !error.isOutcomeUnknown { phase = .nothing }
             guard error.code == .noNode else { throw error }

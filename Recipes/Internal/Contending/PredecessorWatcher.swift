@@ -18,7 +18,7 @@ final class PredecessorWatcher {
     /// The watch on the contender's own node, with the node's data version when the watch was set.
     private var own: (path: String, watch: Watch, version: Int32)?
     /// The contender's turn among the calls that have waited for a cleanup. It ends when the create has been sent.
-    private var turn: PendingCleanup.Turn?
+    private var turns: [PendingCleanup.Turn] = []
 
     init(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, report: PositionReport?) {
         self.attempt = attempt
@@ -36,7 +36,7 @@ final class PredecessorWatcher {
     /// once, because the session's later calls wait for that, so that they keep their order.
     func awaitCleanup() async throws(ZooKeeperError) {
         if attempt.isTry { return try await client.awaitCleanup(at: parent) }
-        turn = try await client.awaitTurn(at: parent)
+        turns = try await client.awaitTurns(at: CollectionOfOne(parent))
     }
 
     /// Creates the contender's node and any missing parents, and requests the first listing in the same round trip.
@@ -59,7 +59,7 @@ final class PredecessorWatcher {
                 beside(&pipeline)
             }
             await pipeline.send(lists ? .now : .soon) { submit in shortcuts?.join(line, submit) ?? submit() }
-            turn = nil
+            turns = []
             do throws(ZooKeeperError) {
                 try await shortcuts?.awaitReply(to: made)
                 let node = try await made.value()

@@ -22,6 +22,8 @@ final class PendingCleanup: Sendable {
         }
 
         let paths = Mutex<[NodeName: Entry]>([:])
+        /// Is held while a call takes its turns, so that two multi-locks have the same order at all their paths.
+        let arrival = Mutex(())
 
         /// Changes the entry of a path, and fires the signal that `change` returns. An entry exists only while it is
         /// in use.
@@ -101,23 +103,27 @@ extension ZooKeeperClient {
         do { try await end?.wait() } catch { throw ZooKeeperError(.cancelled) }
     }
 
-    /// Works like ``awaitCleanup(at:)``, and also waits until the earlier callers have released their turns.
+    /// Works like ``awaitCleanup(at:)`` at each path, and also waits until the earlier callers have released their turns.
     ///
-    /// - Returns: the caller's turn, which it must release as soon as it has sent its create; `nil` if no call waits.
-    func awaitTurn(at path: String) async throws(ZooKeeperError) -> PendingCleanup.Turn? {
-        let (table, path) = (locals[PendingCleanup.Table.self], NodeName(path))
-        let (isInUse, end) = table.paths.withLock { paths in paths[path].map { (true, $0.end) } ?? (false, nil) }
-        let turn = isInUse ? PendingCleanup.Turn(at: path, in: table) : nil
+    /// - Returns: the caller's turns, which it must release as soon as it has sent its create. There are none if no call
+    ///   waits.
+    func awaitTurns(at paths: some Collection<String>) async throws(ZooKeeperError) -> [PendingCleanup.Turn] {
+        let table = locals[PendingCleanup.Table.self]
+        let ends = table.paths.withLock { entries in paths.compactMap { entries[NodeName($0)].map(\.end) } }
+        var turns: [PendingCleanup.Turn] = []
+        if !ends.isEmpty {
+            table.arrival.withLock { _ in for path in paths { turns.append(.init(at: NodeName(path), in: table)) } }
+        }
         do {
-            try await turn?.begin.wait()
-            // Cleanups that have begun after this signal do not count. Otherwise each call that is about to time out
+            for turn in turns { try await turn.begin.wait() }
+            // Cleanups that have begun after these signals do not count. Otherwise each call that is about to time out
             // would hold back the calls behind it until they are about to time out too.
-            try await end?.wait()
+            for end in ends { try await end?.wait() }
             // A cancelled create has an unknown outcome, and so would need a cleanup of its own.
             try Task.checkCancellation()
         } catch {
             throw ZooKeeperError(.cancelled)
         }
-        return turn
+        return turns
     }
 }

@@ -6,7 +6,7 @@ enum WaitingRecipe: CaseIterable {
     case lock, firstCome, multi, reader, writerBehindReaders, semaphore
 
     /// The recipes that serve one call after the other, in order of arrival.
-    static let ordered: [Self] = [.lock, .writerBehindReaders, .semaphore]
+    static let ordered: [Self] = [.lock, .multi, .writerBehindReaders, .semaphore]
 
     /// Returns grants behind which ``acquire(at:with:timeout:)`` has to wait.
     func hold(at path: String, with client: ZooKeeperClient) async throws -> [LockGrant] {

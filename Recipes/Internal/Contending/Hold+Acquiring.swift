@@ -22,7 +22,8 @@ extension Hold {
         let recipeTrace = recipe.flatMap { RecipeTrace($0, at: path, by: client) }
         do throws(ZooKeeperError) {
             let limit = patience == .wait ? client.waiterLimit : nil
-            let paths = limit == nil ? [] : limitedPaths()
+            // The calls that fill the limit may be waiting for the caller's own hold, so a nested call is exempt.
+            let paths = limit == nil ? [] : limitedPaths().filter { !TaskHolds.holdsLock(at: $0, of: client) }
             try limit?.enter(paths)
             defer { limit?.leave(paths) }
             guard let recipeTrace else {

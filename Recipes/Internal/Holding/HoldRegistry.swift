@@ -118,6 +118,14 @@ enum TaskHolds {
         }
     }
 
+    /// Returns whether the task holds the lock at `path` through `client`.
+    static func holdsLock(at path: String, of client: ZooKeeperClient) -> Bool {
+        current.contains { scope in
+            scope.hold.isLive && scope.hold.client === client
+                && scope.hold.nodes.contains { $0.parent.isSameNode(as: path) }
+        }
+    }
+
     /// Returns the innermost enclosing scope in which `client` holds the lock at `path` exclusively.
     static func exclusive(under path: String, of client: ZooKeeperClient) -> HeldScope? {
         current.last { scope in

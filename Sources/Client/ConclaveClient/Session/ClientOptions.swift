@@ -83,8 +83,8 @@ extension ZooKeeperClient {
         /// because each call that times out costs the servers as much as one that succeeds.
         ///
         /// A call counts from its start until it holds or fails, even if the lock is free. A multi-lock counts at each
-        /// of its paths. Holders do not count, and neither do calls that only try, such as `tryWithLock`. Elections,
-        /// queues and the locks inside other recipes are exempt.
+        /// of its paths. Holders do not count, and neither do the nested calls of a lock's holder, or calls that only
+        /// try, such as `tryWithLock`. Elections, queues and the locks inside other recipes are exempt.
         public var maximumWaitersPerPath: Int?
         /// An existing session to resume instead of creating a new one.
         public var resume: SessionTicket?

@@ -96,6 +96,24 @@ struct WaiterLimitTests {
         }
     }
 
+    @Test("A holder's nested call learns of its deadlock although the limit is reached")
+    func nested() async throws {
+        try await Live.run { live in
+            let client = try await live.connect(options: options(1))
+            let lock = DistributedLock(client, at: live.path)
+            let waiter = startTask {
+                try await client.runtime.sleep(for: .milliseconds(200))
+                try await lock.withLock { _ in }
+            }
+            try await lock.withLock { _ in
+                try await client.runtime.sleep(for: .milliseconds(500))
+                let error = await #expect(throws: ZooKeeperError.self) { try await lock.acquire() }
+                #expect(error?.code == .selfDeadlock)
+            }
+            try await waiter.value
+        }
+    }
+
     @Test("An accepted call goes on waiting in the next session, and still counts there")
     func nextSession() async throws {
         try await Live.run { live in

@@ -65,7 +65,8 @@ struct FirstComeLock: Sendable {
         let node = try await sessions.ask { client throws(ZooKeeperError) in
             try await client.dataIfPresent(at: lockPath)
         }
-        return node.map { Contender(holder: $0, at: lockPath) }
+        // A persistent node of that name is no holder, but for example the parent of another lock.
+        return node.flatMap { $0.stat.isOfSession ? Contender(holder: $0, at: lockPath) : nil }
     }
 
     // MARK: - Competing

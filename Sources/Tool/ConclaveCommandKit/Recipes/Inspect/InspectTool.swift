@@ -18,7 +18,7 @@ package enum InspectTool: ToolCommand {
         details: """
             Shows the holders and waiters of locks, semaphores and elections from Conclave, Curator and kazoo. The time \
             in the queue counts from a contender's arrival. The column 'held for' counts from the grant, and appears \
-            if the servers know that moment; Apache's servers know it only if the holder did not wait. All times are \
+            if the servers know that moment, which Apache's servers rarely do. All times are \
             accurate only if this machine's clock agrees with the servers'.
 
             For a parent such as /locks, it lists the locks in use anywhere below that path. It also shows a \
@@ -110,7 +110,9 @@ package enum InspectTool: ToolCommand {
         let count = nested.found.count
         var lines = [console.style.bold("\(path): \(PathKind.count(count, "lock")) in use below this path")]
         let rows = nested.found.map { path, lock in
-            let (held, waiting) = summary(lock, console)
+            var (held, waiting) = summary(lock, console)
+            let holders = lock.queue.filter(\.isHolder)
+            if holders.count > 1 { held += ": \(name(holders[0])), …" }
             return [
                 path.visible(), lock.kind.name, held, waiting,
                 age(lock.queue.first.flatMap { lock.holdStarts[$0] }, now),

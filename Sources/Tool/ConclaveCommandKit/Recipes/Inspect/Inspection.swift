@@ -24,7 +24,9 @@ struct Inspection: Sendable {
         guard let facts = try await Self.facts(path, client) else { return }
         try await read(facts, client, limit: limit)
         holdStarts = try await HoldStarts(of: isDelayed ? [] : queue, isSemaphore: kind.name == "semaphore", client)
-        mayHaveNestedLocks = !facts.children.isEmpty && queue.isEmpty && kind.text.hasSuffix(PathKind.free)
+        mayHaveNestedLocks =
+            !facts.children.isEmpty && queue.isEmpty
+            && (kind.text.hasSuffix(PathKind.free) || kind.name == RecipeKind.doubleBarrier.rawValue)
     }
 
     private mutating func read(_ facts: PathKind.Facts, _ client: ZooKeeperClient, limit: Int) async throws {
@@ -40,6 +42,9 @@ struct Inspection: Sendable {
         }
         if queue.isEmpty, facts.children.contains(SemaphoreChild.leases.rawValue) {
             queue = try await DistributedSemaphore(client, at: path, limit: 1).contenders(limit: limit)
+            // The child `leases` may be a lock that merely has this name.
+            let names = queue.filter(\.isHolder).map { ArraySlice(NodeName(ofNodeAt: $0.path).text.utf8) }
+            if names.contains(where: { SequentialName($0)?.has(ContenderMarks.lease) == false }) { queue = [] }
         }
         if queue.isEmpty { queue = try await DistributedLock(client, at: path, order: .firstCome).contenders() }
         if let node = queue.first?.path, kind.name != "semaphore" {

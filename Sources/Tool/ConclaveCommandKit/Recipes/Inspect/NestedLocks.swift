@@ -28,7 +28,7 @@ struct NestedLocks: Sendable {
                 if case .failed(let error) = result, error.code != .noNode { unreadableCount += 1 }
             }
             let candidates = listings.filter { $0.path != root && Self.mayBeInUse($0.names) }
-            let semaphores = try await inspect(candidates.map(\.path), client, limit: limit)
+            let semaphores = try await inspect(candidates.map(\.path), client)
             for (path, names) in listings where !semaphores.contains(NodeName(path)) {
                 let further = names.filter { Self.mayContainLocks($0, below: path) }
                 let accepted = further.prefix(ToolLimits.searchedNodes.value - queuedCount)
@@ -43,14 +43,14 @@ struct NestedLocks: Sendable {
 
     /// Inspects the paths concurrently, and keeps those in use. Returns the semaphores, whose children are no locks of
     /// their own.
-    private mutating func inspect(_ paths: [String], _ client: ZooKeeperClient, limit: Int) async throws -> Set<
+    private mutating func inspect(_ paths: [String], _ client: ZooKeeperClient) async throws -> Set<
         NodeName
     > {
         let results = try await withThrowingTaskGroup(of: (String, Inspection?).self) { group in
             for path in paths {
                 group.addTask {
                     do {
-                        return (path, try await Inspection(path, client, limit: limit))
+                        return (path, try await Inspection(path, client, limit: Contenders.defaultListLimit))
                     } catch let error as ZooKeeperError where error.code == .noAuth {
                         return (path, nil)
                     }

@@ -106,6 +106,20 @@ struct InspectHoldersTests {
         }
     }
 
+    @Test(
+        "A parent lists a lock that is named like the child of another recipe", arguments: ["lock", "leases", "ready"])
+    func oddNames(_ name: String) async throws {
+        try await withTool { tool, client in
+            let grants = [
+                try await DistributedLock(client, at: "/p/a").acquire(),
+                try await DistributedLock(client, at: "/p/" + name).acquire(),
+            ]
+            let found = try await report(tool, "/p")
+            #expect(found.contenders.isEmpty && found.locks?.map(\.path) == ["/p/a", "/p/" + name])
+            withExtendedLifetime(grants) {}
+        }
+    }
+
     @Test("A parent does not say that nobody holds if a node below it cannot be read")
     func unreadable() async throws {
         try await withTool { tool, client in

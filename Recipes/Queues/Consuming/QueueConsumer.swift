@@ -54,7 +54,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         var failure: (any Error)?
         // SAFETY: The reference is used only inside the scope below, which this task awaits, and `isCancelled` may be
         // read on any thread.
-        let consumer = withUnsafeCurrentTask(body: \.self)
+        let consumer = withUnsafeCurrentTask(body: { $0 })
         do {
             try await delivery.hold.scope {
                 var hasReturned = false

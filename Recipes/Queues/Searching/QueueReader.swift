@@ -49,7 +49,13 @@ final class QueueReader: QueuePart {
     var skipped: Set<NodeName> { state.withLock { $0.window.skipped } }
 
     /// Tells the reader that its calls wait behind other clients; see ``FullListing/rest(beside:wasUseful:)``.
-    func rest(beside queue: Stat) { listing.rest(beside: queue, wasUseful: state.withLock { $0.hasWon }) }
+    func rest(beside queue: Stat) {
+        guard let hasWon = state.withLock({ $0.search == nil ? $0.hasWon : nil }),
+            listing.rest(beside: queue, wasUseful: hasWon)
+        else { return }
+        // The protocol can remove a persistent watch only together with all other watches on its path.
+        _ = state.withLock { $0.search == nil ? $0.incarnation.take() : nil }
+    }
 
     // Each drawn item must be passed to one of the following methods; see ``QueueWindow``.
 

@@ -100,12 +100,24 @@ struct QueueWaiter: QueuePart {
                 try await reader.renewIncarnation()
                 // Sleep for at most a minute, because the wall clock may be adjusted meanwhile.
                 let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
-                _ = try await attempt.wait(upTo: [untilNext, free.recheck].compactMap { $0 }.min())
+                try await wait(upTo: untilNext, for: free, attempt)
                 // The listed head of the queue has no usable item, but more items follow it.
                 if free.isTruncated, useful.isEmpty { return nil }
             } catch {
                 try await attempt.recover(from: error)
             }
+        }
+    }
+
+    /// Waits until a watch fires, `limit` passes, or the queue has changed without a notification.
+    private func wait(upTo limit: Duration?, for head: QueueHead, _ attempt: Attempt) async throws(ZooKeeperError) {
+        guard let known = head.indexedUntil else {
+            _ = try await attempt.wait(upTo: limit)
+            return
+        }
+        let end = limit.map(client.runtime.now.advanced(by:)) ?? .distantFuture
+        while try await attempt.wait(upTo: min(FullListing.recheck, end.duration(since: client.runtime.now))) == nil {
+            guard client.runtime.now < end, try await client.exists(nodes.items)?.pzxid == known else { return }
         }
     }
 }

@@ -19,20 +19,43 @@ struct CancelledWorkTests {
         feed.finish()
     }
 
-    @Test("A queue gives an item back uncounted as often as its closure is cancelled and returns", .alsoOnSockets)
+    @Test(
+        "A queue gives an item back if its closure is cancelled and returns, but counts that and warns", .alsoOnSockets)
     func itemComesBack() async throws {
         try await Live.run { live in
-            let jobs = DistributedQueue<String>(try await live.connect(), at: live.path + "/jobs", deliveries: 2)
+            let recorder = ClientRecorder()
+            let client = try await live.connect(options: recorder.options)
+            let jobs = DistributedQueue<String>(client, at: live.path + "/jobs", deliveries: 2)
             try await jobs.put("export")
-            for _ in 0..<3 {
+            for count in 1...2 {
+                #expect(try await jobs.list().map(\.deliveries) == [count - 1])
                 let begun = OneShot<Void>()
                 let consumer = startTask { try await jobs.consume { _ in await Self.readRows(telling: begun) } }
                 try await begun.wait()
                 consumer.cancel()
                 _ = await consumer.result
             }
-            let delivery = try await jobs.receive()
-            #expect(delivery.item == "export" && delivery.count == 1)
+            #expect(try await jobs.deadLetters.take() == Array("export".utf8))
+            // One warning for each delivery, and one for the dead letter.
+            #expect(recorder.recipes.values.count { $0.level == .warning } == 3)
+        }
+    }
+
+    @Test("A job that cancels its own task has failed, whether it returns or throws", arguments: [true, false])
+    func cancelsItself(returns: Bool) async throws {
+        try await Live.run { live in
+            let (jobs, runs) = (DistributedQueue<String>(try await live.connect(), at: live.path + "/jobs"), Shared(0))
+            try await jobs.put("odd")
+            let consumer = startTask {
+                try await jobs.consume(pauses: .init(first: .milliseconds(10), longest: .milliseconds(50))) { _ in
+                    runs.change { $0 += 1 }
+                    withUnsafeCurrentTask { $0?.cancel() }
+                    if !returns { throw CancellationError() }
+                }
+            }
+            defer { consumer.cancel() }
+            #expect(try await jobs.deadLetters.take() == Array("odd".utf8))
+            #expect(runs.value == 5)
         }
     }
 

@@ -16,4 +16,17 @@ struct RetryPausesTests {
         #expect(RetryPauses.none.pause(afterDelivery: .max) == .zero)
         #expect(RetryPauses.none.interval(afterRetries: .max) == .zero)
     }
+
+    @Test("While deliveries fail, items are released one at a time and ever more slowly, and a success releases all")
+    func backoff() {
+        var backoff = RetryBackoff<Int>()
+        func release(at milliseconds: Int64) -> [Int] { backoff.release(now: Instant(milliseconds: milliseconds)) }
+        // Failures of first deliveries do not lengthen the interval.
+        for _ in 0..<100 { backoff.failed(RetryPauses()) }
+        for item in 1...5 { backoff.pauseEnded(of: item) }
+        #expect([1_000, 1_099, 1_100, 1_299, 1_300].map(release) == [[1], [], [2], [], [3]])
+        #expect(backoff.deadline == Instant(milliseconds: 1_700))
+        backoff.succeeded()
+        #expect(release(at: 1_301) == [4, 5] && backoff.deadline == nil)
+    }
 }

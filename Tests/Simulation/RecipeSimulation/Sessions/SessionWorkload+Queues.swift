@@ -69,7 +69,15 @@ extension SessionWorkload {
                 guard await judged({ try await delivery.finish() }) != nil else { return }
                 program.journal.takes.append(.init(path: place.path, payloads: [delivery.item], isByConsumer: true))
             case 7: _ = await judged { try await delivery.giveBack() }
-            case 8: _ = await judged { try await delivery.giveBack(after: .milliseconds(20)) }
+            case 8:
+                // A long pause can outlast its session, so that another client has to adopt the item.
+                let pause = Duration.milliseconds(program.chance { $0.magnitude(1...300) })
+                let hasFailed = program.chance { $0.chance(perMille: 500) }
+                _ = await judged {
+                    hasFailed
+                        ? try await delivery.fail(pausing: RetryPauses(first: pause, longest: pause))
+                        : try await delivery.giveBack(after: pause)
+                }
             // Drop the delivery, as a program would that forgets about it.
             default: break
             }

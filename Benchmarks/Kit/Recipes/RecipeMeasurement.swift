@@ -61,6 +61,7 @@ package struct RecipeMeasurement: Sendable {
     /// All measurements, including those that take long, leave many nodes behind or need a relay.
     package static let all: [RecipeMeasurement] = [
         suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], fleets, roundTrips, bytes,
+        jobOutages,
         ArrivingRecipe.allCases.map(\.capacity), ArrivingRecipe.allCases.map(\.arrivals),
     ].flatMap(\.self)
 

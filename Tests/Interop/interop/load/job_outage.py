@@ -1,0 +1,34 @@
+"""Checks that the jobs of a queue survive an outage of the service that they need.
+
+One consumer with eight tasks and the default pauses fails every job for a time. No job may become a dead letter, and 200
+jobs must be done soon after the outage. For 20,000 jobs, the time and the growth of the consumer's memory are only reported.
+"""
+
+import functools
+
+from .. import harness
+from ..goals import Goals
+from ..traits import Trait, having
+from . import generator
+
+#: The seconds of each outage, and the seconds after its end within which 200 jobs must be done.
+GOALS = {2: 5, 600: 60}
+JOBS = (200, 20_000)
+
+
+def check(outage: int) -> None:
+    with harness.Ours() as server, Goals() as goals:
+        for jobs in JOBS:
+            figure = generator.measure(f"job-outage-{jobs}", [server], "--seconds", str(outage))
+            seconds, details = figure["value"] / 1000, figure["details"]
+            goals.at_most(f"{jobs} jobs failed {details['failures']:.0f} times, added {details['added_bytes'] / 1e6:.0f} MB "
+                          f"and were done {seconds:.1f} s after the outage; dead letters", details["dead_letters"], 0, "")
+            if jobs == JOBS[0]:
+                goals.at_most(f"the time for {jobs} jobs", seconds, GOALS[outage], "s")
+
+
+CHECKS: list[object] = []
+LONG_CHECKS = having(Trait.SLOW | Trait.ALONE, [
+    (f"job-outage-{outage}", f"no job becomes a dead letter if all jobs fail for {outage} s", functools.partial(check, outage))
+    for outage in GOALS
+])

@@ -82,7 +82,9 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// Gives the item back because its work has failed; see ``RetryPauses``.
     package func fail(pausing pauses: RetryPauses) async throws(ZooKeeperError) {
         let pause = pauses.pause(afterDelivery: count)
-        if pause > .zero { queue.client.locals[RetryTimers.self].failed(in: queue.nodes, pauses, queue.client) }
+        if pause > .zero {
+            queue.client.locals[RetryTimers.self].failed(in: queue.nodes, pauses, deliveredAt: claimed, queue.client)
+        }
         try await giveBack(after: pause, backsOff: true)
     }
 

@@ -19,7 +19,8 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
     {
         while true {
             let candidates = try await reader.draw(upTo: count, from: snapshot)
-            let drawn = try await deliverable(withoutPaused(candidates), claims: claims)
+            let due = try await withoutPaused(candidates)
+            let drawn = try await deliverable(claims ? withoutHeldBack(due) : due, claims: claims)
             if candidates.isEmpty || !drawn.isEmpty { return drawn }
         }
     }
@@ -35,6 +36,19 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
             reader.giveBack(candidates)
             throw error
         }
+    }
+
+    /// Hides the items that have to wait for their turn in this session's ``RetryBackoff``. Other clients may take them.
+    private func withoutHeldBack(_ candidates: [QueueCandidate]) -> [QueueCandidate] {
+        let timers = client.locals[RetryTimers.self]
+        let heldBack = timers.heldBack(of: candidates, in: nodes)
+        guard !heldBack.isEmpty else { return candidates }
+        for candidate in heldBack {
+            let item = PausedItem(nodes: nodes, name: candidate.name, version: candidate.version, claim: nil)
+            timers.keep(item, until: client.runtime.now, backsOff: true, client)
+        }
+        reader.recordWins(heldBack)
+        return candidates.filter { !heldBack.contains($0) }
     }
 
     /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item

@@ -8,12 +8,15 @@ package struct QueueCandidate: Hashable, Sendable {
     package let version: Int32
     /// The zxid that created the node, which distinguishes this item from a later one with the same name.
     package let created: Zxid
+    /// The zxid of the item's last claim, if it has had one.
+    let modified: Zxid
 
-    package init(name: QueueItemName, data: [UInt8], version: Int32, created: Zxid = .zero) {
+    package init(name: QueueItemName, data: [UInt8], version: Int32, created: Zxid = .zero, modified: Zxid = .zero) {
         self.name = name
         self.data = data
         self.version = version
         self.created = created
+        self.modified = modified
     }
 
     /// The item as its consumer has it. A claim rewrites the item's data, which raises the version.

@@ -7,15 +7,18 @@ struct PausedItem: Sendable {
     let name: QueueItemName
     /// The version of the item's node.
     let version: Int32
-    /// The id in the claim with which this session keeps other clients from the item. It is `nil` if the session has no
-    /// room for another claim, and only leaves the item out of its own searches.
+    /// The id in the claim with which this session keeps other clients from the item. It is `nil` if the session only
+    /// leaves the item out of its own searches, for example because it has no room for another claim.
     let claim: AttemptID?
-    /// Whether the next delivery is the item's last one.
-    let isLastChance: Bool
 
     /// The length of the claim's path on the servers.
     func claimBytes(of client: ZooKeeperClient) -> Int {
         claim == nil ? 0 : client.chroot.utf8.count + nodes.claim(name).utf8.count
+    }
+
+    /// Returns whether the item still exists, and has not been delivered since.
+    func isUnchanged(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
+        try await client.exists(nodes.item(name))?.version == version
     }
 
     /// Deletes the records and the claims of the items. It may be repeated after any failure.

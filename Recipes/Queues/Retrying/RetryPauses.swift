@@ -3,9 +3,9 @@
 /// A failed item is delivered again after a pause that grows with each delivery: 1, 4, 16 and 64 seconds by default. The
 /// pause is stored on the servers, so it outlasts its consumer.
 ///
-/// While all of a consumer's deliveries fail, it lets its failed items be retried only one at a time, so that an outage
-/// does not turn them all into dead letters. The interval doubles with each such retry, from a tenth of ``first`` to a
-/// tenth of ``longest``. The first success releases all items whose pause is over. Items that have not failed never wait.
+/// While all of a consumer's deliveries fail, it retries failed items only one at a time, so that an outage or a broken
+/// worker does not turn them all into dead letters. The interval doubles with each such retry, from a tenth of ``first`` to
+/// a tenth of ``longest``. Its first success releases all items whose pause is over. Items that have not failed never wait.
 public struct RetryPauses: Hashable, Sendable {
     /// The pause after the first delivery. Each further pause is four times as long as the previous pause.
     public var first: Duration

@@ -10,8 +10,10 @@ final class RetryTimers: SessionLocal {
         var hidden: Set<NodeName> = []
         var onReveal: (@Sendable () -> Void)?
         var alarm: (at: Instant, alarm: Alarm)?
-        /// Watches for the removal of the items that were retried last, because any consumer may get them.
-        var retried: [Watch] = []
+        /// The item that the backoff has released last for this session to retry.
+        var turn: NodeName?
+        /// The alarm for the next reading of the queue's departures. It stays set while that reading runs.
+        var reading: Alarm?
 
         var isIdle: Bool { !backoff.isFailing && backoff.deadline == nil && hidden.isEmpty }
     }
@@ -24,8 +26,7 @@ final class RetryTimers: SessionLocal {
         var claimBytes = 0
     }
 
-    /// How many retries are watched. A retry that succeeds after this many later ones have begun goes unnoticed.
-    private static let watchedRetries = 16
+    private static let readingInterval = Duration.seconds(1)
 
     private let state = Mutex(State())
 
@@ -43,6 +44,18 @@ final class RetryTimers: SessionLocal {
         state.withLock { $0.queues[NodeName(queue.items)]?.backoff.isFailing ?? false }
     }
 
+    /// Returns the free items that this session must not deliver yet, because they have failed while its own deliveries did.
+    func heldBack(of candidates: [QueueCandidate], in queue: QueueNodes) -> [QueueCandidate] {
+        let delivered = candidates.filter { $0.version != 0 }
+        guard !delivered.isEmpty else { return [] }
+        return state.withLock { state in
+            guard let queue = state.queues[NodeName(queue.items)] else { return [] }
+            return delivered.filter {
+                queue.backoff.holdsBack(deliveredAt: $0.modified) && NodeName($0.name.text) != queue.turn
+            }
+        }
+    }
+
     func hidden(in queue: QueueNodes) -> Set<NodeName> {
         state.withLock { $0.queues[NodeName(queue.items)]?.hidden ?? [] }
     }
@@ -54,19 +67,12 @@ final class RetryTimers: SessionLocal {
 
     // MARK: - Events
 
-    func failed(in queue: QueueNodes, _ pauses: RetryPauses, _ client: ZooKeeperClient) {
-        change(queue, client) { $0.backoff.failed(pauses) }
+    func failed(in queue: QueueNodes, _ pauses: RetryPauses, deliveredAt zxid: Zxid, _ client: ZooKeeperClient) {
+        change(queue, client) { $0.backoff.failed(pauses, deliveredAt: zxid) }
     }
 
     func succeeded(in queue: QueueNodes, _ client: ZooKeeperClient) {
-        guard isFailing(queue) else { return }
-        var watches: [Watch] = []
-        change(queue, client) { queue in
-            queue.backoff.succeeded()
-            // The watches are released outside the lock.
-            watches = exchange(&queue.retried, with: [])
-        }
-        withExtendedLifetime(watches) {}
+        if isFailing(queue) { change(queue, client) { $0.backoff.succeeded() } }
     }
 
     /// Takes charge of an item until `end`.
@@ -81,8 +87,8 @@ final class RetryTimers: SessionLocal {
             state.alarms[number] = client.runtime.alarm(at: end) { [weak self, weak client] in
                 guard let self, let client else { return }
                 self.state.withLock { $0.alarms[number] = nil }
-                guard backsOff else { return release([item], isWatched: false, client) }
-                change(item.nodes, client) { $0.backoff.pauseEnded(of: item) }
+                guard backsOff else { return release([item], client) }
+                change(item.nodes, client) { $0.backoff.pauseEnded(of: item, isClaimed: item.claim != nil) }
             }
         }
     }
@@ -93,11 +99,18 @@ final class RetryTimers: SessionLocal {
     private func change(_ nodes: QueueNodes, _ client: ZooKeeperClient, _ event: (inout Queue) -> Void) {
         guard !client.state.isOver else { return }
         let (key, runtime) = (NodeName(nodes.items), client.runtime)
-        let (items, isFailing) = state.withLock { state in
+        let released = state.withLock { state in
             var queue = state.queues.removeValue(forKey: key) ?? Queue()
             defer { if !queue.isIdle { state.queues[key] = queue } }
             event(&queue)
-            let items = queue.backoff.release(now: runtime.now)
+            let released = queue.backoff.release(now: runtime.now)
+            if let turn = released.turn { queue.turn = released.mayRetry ? NodeName(turn.name.text) : nil }
+            if queue.backoff.deadline != nil, queue.reading == nil {
+                queue.reading = runtime.alarm(at: runtime.now.advanced(by: Self.readingInterval)) {
+                    [weak self, weak client] in
+                    if let client { self?.readDepartures(of: nodes, client) }
+                }
+            }
             if queue.backoff.deadline != queue.alarm?.at {
                 queue.alarm?.alarm.cancel()
                 queue.alarm = queue.backoff.deadline.map { moment in
@@ -107,25 +120,36 @@ final class RetryTimers: SessionLocal {
                     return (moment, alarm)
                 }
             }
-            return (items, queue.backoff.isFailing)
+            return released
         }
-        if !items.isEmpty { release(items, isWatched: isFailing, client) }
+        if let turn = released.turn { release([turn], isTurn: true, client) }
+        if !released.others.isEmpty { release(released.others, client) }
+    }
+
+    private func readDepartures(of nodes: QueueNodes, _ client: ZooKeeperClient) {
+        client.cleaner.start { [self] client throws(ZooKeeperError) in
+            // A reading that fails is left out, because the next one follows soon.
+            let stat = try? await client.exists(nodes.items)
+            change(nodes, client) { queue in
+                queue.reading = nil
+                if let stat { queue.backoff.sawDepartures(stat.childDeletions) }
+            }
+        }
     }
 
     /// Releases items of one queue in the background.
-    ///
-    /// - Parameter isWatched: whether the removal of the first item counts as a success.
-    private func release(_ items: [PausedItem], isWatched: Bool, _ client: ZooKeeperClient) {
+    private func release(_ items: [PausedItem], isTurn: Bool = false, _ client: ZooKeeperClient) {
         client.cleaner.start { [self] client throws(ZooKeeperError) in
-            // After its last delivery, an item also leaves the queue if it fails.
-            if isWatched, !items[0].isLastChance { try await watch(items[0], client) }
+            var isVoid = false
             do throws(ZooKeeperError) {
+                if isTurn { isVoid = try await !items[0].isUnchanged(client) }
                 try await PausedItem.release(items, with: client)
             } catch {
                 if !Cleaner.retries(after: error) { forget(items, client) }
                 throw error
             }
             forget(items, client)
+            if isVoid { change(items[0].nodes, client) { $0.backoff.turnWasVoid() } }
         }
     }
 
@@ -140,26 +164,5 @@ final class RetryTimers: SessionLocal {
             onReveal = queue.onReveal.take()
         }
         onReveal?()
-    }
-
-    private func watch(_ item: PausedItem, _ client: ZooKeeperClient) async throws(ZooKeeperError) {
-        let watch: Watch
-        do {
-            // A watch on the children does not fire when a claim rewrites the item.
-            watch = try await client.watchChildren(of: item.nodes.item(item.name)).change
-        } catch {
-            // Without the watch, only this session's own deliveries end the backoff.
-            if Cleaner.retries(after: error) { throw error }
-            return
-        }
-        var dropped: [Watch] = []
-        change(item.nodes, client) { queue in
-            queue.retried.append(watch)
-            if queue.retried.count > Self.watchedRetries { dropped.append(queue.retried.removeFirst()) }
-        }
-        withExtendedLifetime(dropped) {}
-        watch.whenSettled { [weak self, weak client, weak watch, nodes = item.nodes] in
-            if let client, watch?.event?.kind == .deleted { self?.succeeded(in: nodes, client) }
-        }
     }
 }

@@ -61,8 +61,7 @@ struct StoredPauses: QueuePart {
     }
 
     private func paused(_ name: QueueItemName, _ version: Int32, claim: AttemptID?) -> PausedItem {
-        let isLastChance = settings.deliveryLimit.map { Int(version) + 1 >= $0 } ?? false
-        return PausedItem(nodes: nodes, name: name, version: version, claim: claim, isLastChance: isLastChance)
+        PausedItem(nodes: nodes, name: name, version: version, claim: claim)
     }
 
     // MARK: - Adopting
@@ -143,7 +142,7 @@ struct StoredPauses: QueuePart {
         }
     }
 
-    /// Claims the orphans as far as this session has room, hides the others, and returns how many it has claimed.
+    /// Claims the orphans as far as this session has room, hides the others, and returns how many it has taken charge of.
     private func adopt(_ orphans: [Orphan]) async throws(ZooKeeperError) -> Int {
         let room = timers.room(forClaimsLike: nodes.claim(orphans[0].name), of: client)
         let (id, now) = (AttemptID(drawnBy: client), client.runtime.now)
@@ -153,7 +152,7 @@ struct StoredPauses: QueuePart {
                 backsOff: true, client)
         }
         for orphan in orphans.dropFirst(room) { keep(orphan, claim: nil) }
-        guard room > 0 else { return 0 }
+        guard room > 0 else { return orphans.count }
         var pipeline = Pipeline(client)
         Parents.provide(nodes.claims, levels: 1, in: &pipeline, mode: .container, acl: settings.acl)
         let answers = orphans.prefix(room).map { orphan in
@@ -166,7 +165,7 @@ struct StoredPauses: QueuePart {
             ])
         }
         await pipeline.send()
-        var (count, failure): (Int, ZooKeeperError?) = (0, nil)
+        var (count, failure): (Int, ZooKeeperError?) = (orphans.dropFirst(room).count, nil)
         // Every answer must be read, because a claim that this session does not know of would block its item.
         for (orphan, answer) in zip(orphans, answers) {
             do throws(ZooKeeperError) {
@@ -182,6 +181,7 @@ struct StoredPauses: QueuePart {
             } catch {
                 // This client may take items, but cannot create claims.
                 keep(orphan, claim: nil)
+                count += 1
             }
         }
         if let failure { throw failure }

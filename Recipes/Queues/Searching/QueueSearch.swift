@@ -69,7 +69,9 @@ package struct QueueSearch: Sendable {
         for (name, node) in zip(chosen, nodes) {
             if let node {
                 found.append(
-                    QueueCandidate(name: name, data: node.bytes, version: node.stat.version, created: node.stat.czxid))
+                    QueueCandidate(
+                        name: name, data: node.bytes, version: node.stat.version, created: node.stat.czxid,
+                        modified: node.stat.mzxid))
             } else {
                 unusable.insert(NodeName(name.text))
             }

@@ -25,7 +25,7 @@ struct FailingJobTests {
         let nodes = QueueNodes(
             items: String(repeating: "/", count: free - QueueNodes(items: "").claim(name).utf8.count))
         let item = PausedItem(
-            nodes: nodes, name: name, version: 1, claim: AttemptID(drawnBy: client), isLastChance: false)
+            nodes: nodes, name: name, version: 1, claim: AttemptID(drawnBy: client))
         timers.keep(item, until: .distantFuture, backsOff: false, client)
     }
 
@@ -85,7 +85,81 @@ struct FailingJobTests {
         }
     }
 
-    @Test("A retry that succeeds at another client ends the backoff of the client that keeps the failed jobs")
+    @Test(
+        "Workers that fail every job neither make dead letters nor keep jobs from the healthy workers",
+        arguments: QueueKind.allCases, [(broken: 1, gap: 0), (broken: 5, gap: 0), (broken: 1, gap: 600)])
+    func brokenWorkers(_ kind: QueueKind, _ load: (broken: Int, gap: Int)) async throws {
+        try await Live.run { live in
+            let (other, path, done) = (try await live.connect(), live.path + "/jobs", Shared(0))
+            var tasks: [Task<Void, any Error>] = []
+            defer { for task in tasks { task.cancel() } }
+            for number in 0..<load.broken + 2 {
+                let client = try await live.connect()
+                tasks.append(
+                    startTask {
+                        try await kind.consume(at: path, with: client) { _ in
+                            guard number >= load.broken else { throw Refused() }
+                            try await client.runtime.sleep(for: .seconds(1))
+                            done.change { $0 += 1 }
+                        }
+                    })
+            }
+            // The two healthy workers need 25 s.
+            try await expectEnd(within: .seconds(60)) {
+                for job in 0..<50 {
+                    try await kind.put([String(job)], at: path, with: other)
+                    try await other.runtime.sleep(for: .milliseconds(load.gap))
+                }
+                try await wait(on: other) { try await other.exists(path)?.numChildren == 0 }
+            }
+            // A broken worker does retry a few jobs, and several such workers can pick the same one.
+            #expect(done.value >= (load.broken == 1 ? 50 : 45))
+        }
+    }
+
+    @Test("A job that leaves the queue during an outage does not let a failing client retry the others")
+    func deletedJob() async throws {
+        try await Live.run { live in
+            let (client, path, failures) = (try await live.connect(), live.path + "/jobs", Shared(0))
+            try await QueueKind.fifo.put((0..<50).map(String.init), at: path, with: client)
+            let consumer = startTask {
+                try await QueueKind.fifo.consume(at: path, with: client) { _ in
+                    failures.change { $0 += 1 }
+                    throw Refused()
+                }
+            }
+            defer { consumer.cancel() }
+            for name in try await client.children(of: path).names.sorted().prefix(10) {
+                try await client.runtime.sleep(for: .seconds(10))
+                try await client.delete(path + "/" + name)
+            }
+            #expect((55...65).contains(failures.value))
+        }
+    }
+
+    @Test("A new client passes over more paused jobs than it can claim without a search for each")
+    func manyOrphans() async throws {
+        try await Live.run { live in
+            let (first, path) = (try await live.connect(), live.path + "/jobs")
+            try await QueueKind.fifo.put((0...300).map(String.init), at: path, with: first)
+            for _ in 0..<300 {
+                try await QueueKind.fifo.receive(at: path, with: first).giveBack(after: .seconds(3_600))
+            }
+            try await first.runtime.sleep(for: .seconds(1))
+            await first.close()
+            let ((second, relay), requests) = (try await live.connectCounted(), Shared(0))
+            defer { relay.stop() }
+            try fillRoom(of: second, except: 5, at: path)
+            relay.screenRequests {
+                requests.change { $0 += 1 }
+                return true
+            }
+            let delivery = try await QueueKind.fifo.receive(at: path, with: second)
+            #expect(delivery.item == "300" && requests.value < 400)
+        }
+    }
+
+    @Test("A client that keeps failed jobs gives them up when another client succeeds")
     func successElsewhere() async throws {
         try await Live.run { live in
             let (client, path) = (try await live.connect(), live.path + "/jobs")

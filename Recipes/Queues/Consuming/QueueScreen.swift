@@ -27,12 +27,11 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
 
     private func withoutPaused(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [QueueCandidate] {
         do {
-            let (paused, claimed) = try await StoredPauses(transactions: transactions).withhold(candidates)
-            if paused.isEmpty, claimed.isEmpty { return candidates }
-            for candidate in claimed { reader.recordLoss(candidate) }
+            let paused = try await StoredPauses(transactions: transactions).withhold(candidates)
+            guard !paused.isEmpty else { return candidates }
             // This also drops the other items that were read ahead, because they may have been adopted too.
-            if !paused.isEmpty { reader.giveBack(paused) }
-            return candidates.filter { !paused.contains($0) && !claimed.contains($0) }
+            reader.giveBack(paused)
+            return candidates.filter { !paused.contains($0) }
         } catch {
             reader.giveBack(candidates)
             throw error

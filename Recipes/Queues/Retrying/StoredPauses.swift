@@ -68,19 +68,14 @@ struct StoredPauses: QueuePart {
 
     /// Returns the drawn items that must not be delivered yet, and takes charge of them. It sends no request for items
     /// that were never delivered.
-    ///
-    /// The same request finds the items that another client has just claimed, which saves their losing transactions.
-    func withhold(
-        _ candidates: [QueueCandidate]
-    ) async throws(ZooKeeperError) -> (paused: [QueueCandidate], claimed: [QueueCandidate]) {
+    func withhold(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [QueueCandidate] {
         let delivered = candidates.filter { $0.version != 0 }
-        guard !delivered.isEmpty else { return ([], []) }
+        guard !delivered.isEmpty else { return [] }
         return try await makeAttempt().repeating { () throws(ZooKeeperError) in
-            let found = try await client.dataOfMany(
-                delivered.map { nodes.pause($0.name) } + delivered.map { nodes.claim($0.name) })
-            let claimed = zip(delivered, found.dropFirst(delivered.count)).filter { $1 != nil }.map(\.0)
             var withheld: [(item: QueueCandidate, orphan: Orphan)] = []
-            for case (let item, let record?) in zip(delivered, found) where !claimed.contains(item) {
+            for case (let item, let record?) in zip(
+                delivered, try await client.dataOfMany(delivered.map { nodes.pause($0.name) }))
+            {
                 if let orphan = orphan(item.name, version: item.version, created: item.created, record) {
                     withheld.append((item, orphan))
                 } else {
@@ -89,10 +84,10 @@ struct StoredPauses: QueuePart {
                     ])
                 }
             }
-            guard !withheld.isEmpty else { return ([], claimed) }
+            guard !withheld.isEmpty else { return [] }
             // The session that has left these items has probably left more.
             if try await adopt(withheld.map(\.orphan)) > 0, isDue(\.afterOrphan) { try await adoptAll() }
-            return (withheld.map(\.item), claimed)
+            return withheld.map(\.item)
         }
     }
 

@@ -21,7 +21,9 @@ int conclave_dns_denies_name(const char *name, const char *canonical, int error)
     (void)error;
     struct __res_state state = {0};
     if (res_ninit(&state) != 0) return 0;
-    // Each name server gets one attempt of one second, because the first lookup may already have taken long.
+    // Only the first name server is asked, because a fallback may never have known the zone.
+    if (state.nscount > 1) state.nscount = 1;
+    // It gets one attempt of one second, because the first lookup may already have taken long.
     state.retrans = 1;
     state.retry = 1;
     size_t length = strlen(name);

@@ -15,12 +15,18 @@ extension ElectionLinks {
         for server in peers.map(\.id) where monitor.settings(of: server) != nil { ask(server, now: now) }
     }
 
+    /// Sends the pulses that are due, and drops each connection on which nothing has arrived since the last pulse. TCP
+    /// would not notice that it is dead if a local proxy acknowledges the data.
     mutating func askDue(now: Instant) {
         for (server, isSilent) in monitor.takeDue(now: now) {
-            ask(server, now: now)
-            guard isSilent, let index = index(of: server) else { continue }
-            report(index, isReachable: false)
-            logUnreachable(of: index, Self.silence, graceMilliseconds: PeerMonitor.periodMilliseconds, now: now)
+            guard isSilent, let index = index(of: server), let link = peers[index].link else {
+                ask(server, now: now)
+                continue
+            }
+            logUnreachable(of: index, Self.silence, graceMilliseconds: 0, now: now)
+            peers[index].isSilent = true
+            drop(link)
+            lost(index, now: now)
         }
     }
 
@@ -42,6 +48,7 @@ extension ElectionLinks {
     /// Records that the peer has sent a message on its current connection.
     mutating func heard(_ index: Int, now: Instant) {
         if peers[index].firstHeardAt == nil { peers[index].firstHeardAt = now }
+        peers[index].isSilent = false
         report(index, isReachable: true)
         // A peer whose connections keep closing counts as recovered only when a connection has stayed open for a while.
         if peers[index].trustedAt == .distantFuture { logRecovery(of: index) }

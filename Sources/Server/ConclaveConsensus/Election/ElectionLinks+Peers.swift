@@ -152,7 +152,7 @@ extension ElectionLinks {
         }
     }
 
-    private mutating func drop(_ link: LinkID) {
+    mutating func drop(_ link: LinkID) {
         open.removeAll { $0.link == link }
         actions.append(.close(link))
     }
@@ -215,7 +215,7 @@ extension ElectionLinks {
     // MARK: Tables
 
     mutating func report(_ index: Int, isReachable: Bool) {
-        guard peers[index].isReachable != isReachable else { return }
+        guard peers[index].isReachable != isReachable, !(isReachable && peers[index].isSilent) else { return }
         peers[index].isReachable = isReachable
         actions.append(.reachable(peers[index].id, isReachable))
     }

@@ -82,6 +82,11 @@ package struct PeerMonitor: Sendable {
         (peers[index].owesAnswer, peers[index].hasStarved, peers[index].report) = (false, false, nil)
     }
 
+    /// Records that bytes have arrived. On a slow link, the answer to a pulse may wait behind a long message.
+    mutating func heard(_ server: ServerID) {
+        if let index = peers.firstIndex(where: { $0.id == server }) { peers[index].owesAnswer = false }
+    }
+
     mutating func forget(unless isListed: (ServerID) -> Bool) { peers.removeAll { !isListed($0.id) } }
 
     mutating func starved(now: Instant) {
@@ -98,9 +103,7 @@ package struct PeerMonitor: Sendable {
         if peers[index].settings == nil {
             peers[index].nextQuestion = now.advanced(byMilliseconds: Self.periodMilliseconds)
         }
-        (peers[index].settings, peers[index].hasStarved, peers[index].owesAnswer) = (
-            pulse.settings, pulse.hasStarved, false
-        )
+        (peers[index].settings, peers[index].hasStarved) = (pulse.settings, pulse.hasStarved)
         let isNews = exchange(&peers[index].compared, with: pulse.settings) != pulse.settings
         let differences = isNews ? own.differences(to: pulse.settings) : []
         guard pulse.isAnswer else { return (answer(pulse, now: now), differences) }
@@ -112,7 +115,7 @@ package struct PeerMonitor: Sendable {
         return (peers[index].roundTrips.count < 2 ? question(now: now) : nil, differences)
     }
 
-    /// Returns the servers that are due for a pulse request, and whether each left the previous request unanswered.
+    /// Returns the servers that are due for a pulse request, and whether each was silent since the previous request.
     mutating func takeDue(now: Instant) -> [(server: ServerID, isSilent: Bool)] {
         var due: [(server: ServerID, isSilent: Bool)] = []
         for index in peers.indices where peers[index].nextQuestion <= now {

@@ -78,16 +78,33 @@ struct ElectionLinkHealthTests: LinksConversation {
         #expect(links.monitor.roundTripMilliseconds(to: server(2)) == 300)
     }
 
-    @Test("A connected peer that stops answering heartbeats counts as unreachable until it answers again")
+    @Test("The connection to a peer that stops answering is replaced, and the peer is unreachable until it answers")
     mutating func hungPeer() {
         connectToSecond()
         receive(pulse(isAnswer: false), on: link(1))
         for _ in 0..<2 { pass(2_000) }
-        #expect(links.takeActions().contains(.reachable(server(2), false)))
+        let text = "cannot reach server 2 at h2:3882: it is connected, but does not answer"
+        let actions = links.takeActions()
+        #expect(actions.contains(.close(link(1))) && actions.contains(.reachable(server(2), false)))
+        #expect(actions.contains(.log(ServerEvent(.warning, text))))
+        pass(1)
+        #expect(links.takeActions().contains { if case .dial(server(2), _) = $0 { true } else { false } })
+        links.dialled(link(2), to: server(2), now: now)
         pass(2_000)
-        #expect(takeNotes() == ["cannot reach server 2 at h2:3882: it is connected, but does not answer"])
-        receive(pulse(isAnswer: true), on: link(1))
+        #expect(!links.takeActions().contains(.reachable(server(2), true)))
+        receive(pulse(isAnswer: true), on: link(2))
         #expect(links.takeActions().contains(.reachable(server(2), true)))
+    }
+
+    @Test("A connection on which a long message arrives slowly is not dropped for its unanswered heartbeats")
+    mutating func slowMessage() {
+        connectToSecond()
+        receive(pulse(isAnswer: false) + [0, 0, 1, 0], on: link(1))
+        for _ in 0..<5 {
+            pass(2_000)
+            receive([0], on: link(1))
+        }
+        #expect(links.link(to: server(2)) == link(1))
     }
 
     @Test("A peer that does not support election heartbeats is sent no further ones on the same connection")

@@ -25,8 +25,8 @@ struct Snapshotter: Sendable {
         let plan: SnapshotPlan
         /// The unwritten remainder of the session and ACL tables, which precede the nodes.
         var tables: ArraySlice<UInt8>
-        /// The learners that receive the snapshot, each with the bytes still buffered on its connection.
-        var readers: [(link: LinkID, unsentBytes: Int)]
+        /// The learners that receive the snapshot, and whether their connections have taken the last part.
+        var readers: [(link: LinkID, hasDrained: Bool)]
         var isComplete = false
         /// Whether the snapshot is written to disk. If the disk has no room, it goes only to learners.
         var isKept = true
@@ -89,7 +89,7 @@ struct Snapshotter: Sendable {
 
     /// Records that a learner's connection has drained.
     mutating func drained(_ link: LinkID) {
-        if let index = job?.readers.firstIndex(where: { $0.link == link }) { job?.readers[index].unsentBytes = 0 }
+        if let index = job?.readers.firstIndex(where: { $0.link == link }) { job?.readers[index].hasDrained = true }
     }
 
     mutating func forget(_ link: LinkID) {
@@ -103,7 +103,7 @@ struct Snapshotter: Sendable {
         let plan = tree.beginSnapshot()
         let tables = SnapshotEncoder.tables(plan)
         (serial, isDue, transactionsToReplay, snapshotBytes, logBytes) = (serial + 1, false, 0, tree.snapshotBytes, 0)
-        job = Job(plan: plan, tables: tables[...], readers: waiters.map { ($0, 0) })
+        job = Job(plan: plan, tables: tables[...], readers: waiters.map { ($0, true) })
         request(.begin(zxid: plan.zxid, bytes: tables.count + snapshotBytes), &storage)
         return .began(exchange(&waiters, with: []), plan.zxid)
     }
@@ -129,12 +129,12 @@ struct Snapshotter: Sendable {
             cancel(&tree)
             return .moved
         }
-        // If no disk writes pace the snapshot, wait until every learner's connection has drained completely.
-        guard job.readers.allSatisfy({ $0.unsentBytes <= (job.isKept ? rules.unsentBytes : 0) }) else { return nil }
+        // Queue one part at a time, because only a drained connection shows the leader that a learner makes progress.
+        guard job.readers.allSatisfy(\.hasDrained) else { return nil }
         let (bytes, hasMore) = nextPart(&tree)
         let links = job.readers.map(\.link)
         actions += links.map { .link(.stream($0, bytes)) }
-        self.job?.readers = hasMore ? job.readers.map { ($0.link, $0.unsentBytes + bytes.count) } : []
+        self.job?.readers = hasMore ? job.readers.map { ($0.link, false) } : []
         self.job?.isComplete = !hasMore
         if job.isKept { request(.write(bytes), &storage) } else if !hasMore { cancel(&tree) }
         guard !hasMore else { return .moved }

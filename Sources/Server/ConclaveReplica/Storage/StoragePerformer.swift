@@ -130,8 +130,6 @@ package struct StorageRules: Sendable {
     package var checkedBytes = 1 << 20
     /// How much of the logs is read for a learner at a time.
     package var historyBytes = 1 << 20
-    /// A snapshot pauses while more than this many bytes are buffered for a learner.
-    package var unsentBytes = 4 << 20
     /// How often old files are removed; 0 for never.
     package var purgeMilliseconds: Int64 = 0
     /// Whether old files are purged after each snapshot.

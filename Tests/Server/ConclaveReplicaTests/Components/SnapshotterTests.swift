@@ -35,6 +35,17 @@ struct SnapshotterTests {
         #expect(!snapshots.isRunning && storage.isAtRest)
     }
 
+    @Test("A learner is sent the next part of a snapshot only when its connection has taken the last one")
+    mutating func onePartAtATime() {
+        let link = LinkID(rawValue: 7)
+        snapshots.send(to: link)
+        _ = snapshots.begin(&tree, &storage)
+        #expect(after(.begun) == ["begin", "rollLog", "write"])
+        #expect(after(.written) == [] && actions.count == 1)
+        snapshots.drained(link)
+        #expect(after(nil) == ["write"])
+    }
+
     @Test("A learner still gets its snapshot when the disk is too full to store one")
     mutating func fullDisk() {
         let link = LinkID(rawValue: 7)

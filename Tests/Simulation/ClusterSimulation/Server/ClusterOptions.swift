@@ -144,7 +144,6 @@ struct ClusterOptions: Sendable {
         rules.batchLimit = batchLimit
         rules.sliceBytes = sliceBytes
         rules.checkedBytes = sliceBytes * 4
-        rules.unsentBytes = sliceBytes * 2
         rules.historyBytes = historyBytes
         rules.purgeMilliseconds = hasDefaultUpkeep ? 0 : purgeMilliseconds
         rules.purgesAfterSnapshots = hasDefaultUpkeep

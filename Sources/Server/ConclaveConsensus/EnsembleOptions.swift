@@ -64,6 +64,9 @@ package struct EnsembleOptions: Sendable {
     /// The byte limit for the committed transactions in memory. Only large transactions reach it before
     /// `commitLogCount`.
     package var commitLogBytes = 32 << 20
+    /// The limits of the ``CommittedLog``. Like Apache ZooKeeper, a server keeps one transaction more than
+    /// `commitLogCount`.
+    package var commitLogLimit: (count: Int, bytes: Int) { (commitLogCount + 1, commitLogBytes) }
     /// A learner gets logs instead of a snapshot if they are at most this fraction of the snapshot's size. 0 means
     /// always, a negative value means never, and a value above 1 selects the default.
     package var snapshotSizeFactor = EnsembleOptions.defaultSnapshotSizeFactor

@@ -109,15 +109,16 @@ struct ReplicaRing {
         plan.createsDatabase = storage.autoCreate
         var opener = DataOpener(
             plan, StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage),
-            loader: TreeLoader(options: TreeOptions(), keepingRecent: 100), seed: storage.seed)
+            loader: TreeLoader(options: TreeOptions(), keepingRecent: (100, .max)), seed: storage.seed)
         let opened = try opener.open()
-        let (store, found, loader) = (opened.store, opened.found, opened.loader)
+        let (store, found) = (opened.store, opened.found)
+        var loader = opened.loader
         let (recovered, epochs) = (found.recovered, found.epochs)
         let server = ServerMachine(options: serverOptions, tree: loader.tree, commandWords: [], at: moment)
         var node = ReplicaMachine(
             options: options, configuration: configuration, role: role, server: server, rules: rules,
             acceptedEpoch: epochs.accepted,
-            currentEpoch: epochs.current, hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) },
+            currentEpoch: epochs.current, hasDatabase: !recovered.isBlank, history: loader.takeRecent(),
             now: moment.now)
         node.assess(found)
         return (node, StoragePerformer(store, for: node))

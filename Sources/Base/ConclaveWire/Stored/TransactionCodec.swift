@@ -23,7 +23,7 @@ package enum TransactionCodec {
     }
 
     /// Estimates the encoded size of a transaction, so that its buffer rarely has to be reallocated.
-    static func usualBytes(_ change: Change) -> Int {
+    package static func usualBytes(_ change: Change) -> Int {
         switch change {
         // The estimate for a create assumes the open ACL, `world:anyone`.
         case .create(let create): 116 + create.path.utf8.count + (create.data?.count ?? 0)

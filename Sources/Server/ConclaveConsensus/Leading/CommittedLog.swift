@@ -22,8 +22,6 @@ package struct CommittedLog: Sendable {
     private var entries = RingBuffer<Proposal>()
 
     /// Creates an empty log that starts after `floor`, the newest transaction of the history.
-    ///
-    /// Like Apache ZooKeeper, a server keeps one transaction more than `commitLogCount`.
     package init(after floor: Zxid, countLimit: Int, byteLimit: Int) {
         (self.floor, last) = (floor, floor)
         self.countLimit = max(1, countLimit)
@@ -31,7 +29,7 @@ package struct CommittedLog: Sendable {
     }
 
     package init(after floor: Zxid, options: EnsembleOptions) {
-        self.init(after: floor, countLimit: options.commitLogCount + 1, byteLimit: options.commitLogBytes)
+        self.init(after: floor, countLimit: options.commitLogLimit.count, byteLimit: options.commitLogLimit.bytes)
     }
 
     package var count: Int { entries.count }

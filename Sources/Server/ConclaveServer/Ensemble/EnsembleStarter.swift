@@ -66,6 +66,6 @@ enum EnsembleStarter {
             role: ensemble.me?.role ?? ensemble.expectedRole ?? .participant,
             standaloneEnabled: ensemble.standaloneEnabled, server: server, rules: configuration.storageRules,
             replayed: data.recovered.replayed, acceptedEpoch: epochs.accepted, currentEpoch: epochs.current,
-            hasDatabase: !data.recovered.isBlank, history: data.recent.map { Proposal($0) }, now: SystemClock.now())
+            hasDatabase: !data.recovered.isBlank, history: data.recent, now: SystemClock.now())
     }
 }

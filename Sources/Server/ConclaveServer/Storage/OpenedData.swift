@@ -6,6 +6,7 @@ import ConclaveStartup
 import ConclaveStorage
 import ConclaveSystem
 import ConclaveTree
+import ConclaveWire
 
 /// A data directory that has been recovered, with the loaded tree and the open store.
 struct OpenedData {
@@ -13,7 +14,7 @@ struct OpenedData {
     let tree: DataTree
     let found: MemberData
     /// The newest transactions, for servers that catch up.
-    let recent: [Transaction]
+    let recent: [Proposal]
     /// Measurements of the recovery, such as its duration and the number of replayed transactions.
     let statistics: StorageStatistics
 
@@ -55,21 +56,21 @@ struct OpenedData {
         let files = StoppedDirectory(
             disk: disk, dataDirectory: configuration.dataDirectory, logDirectory: configuration.logDirectory,
             options: configuration.storageOptions(seed: seed))
-        let recentLimit = configuration.ensemble.map { $0.consensus.commitLogCount + 1 } ?? 0
+        let recentLimit = configuration.ensemble?.consensus.commitLogLimit ?? (0, 0)
         var opener = DataOpener(
             plan(configuration, isTemporary: isTemporary), files,
             loader: TreeLoader(options: treeOptions, keepingRecent: recentLimit), seed: seed)
         do throws(StorageError) {
             defer { warnings += opener.warnings }
-            let opened = try opener.open()
+            var opened = try opener.open()
             warnings += Set([configuration.dataDirectory, configuration.logDirectory]).sorted().compactMap(exposure)
             var statistics = StorageStatistics()
             statistics.loads.record(from: start, to: SystemClock.now())
             statistics.replayed.record(milliseconds: Int64(opened.found.recovered.replayed))
             statistics.digestMismatches = opened.loader.digestMismatches.count
+            let recent = opened.loader.takeRecent()
             return OpenedData(
-                store: opened.store, tree: opened.tree, found: opened.found, recent: Array(opened.loader.recent),
-                statistics: statistics)
+                store: opened.store, tree: opened.tree, found: opened.found, recent: recent, statistics: statistics)
         } catch {
             throw ZooKeeperError(
                 .storageFailure, path: error.file ?? configuration.dataDirectory, message: error.description)

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Builds a tree from the snapshot and the transactions that storage reads during recovery.
 package struct TreeLoader: RecoveryTarget {
@@ -9,16 +10,25 @@ package struct TreeLoader: RecoveryTarget {
     package private(set) var digestMismatches: [TreeEffects.DigestMismatch] = []
 
     /// The newest transactions, for servers that catch up.
-    package private(set) var recent = RingBuffer<Transaction>()
-    private let recentLimit: Int
+    private var recent = RingBuffer<(transaction: Transaction, bytes: Int)>()
+    private var recentBytes = 0
+    private let recentLimit: (count: Int, bytes: Int)
     private var hashes: [UInt32] = []
     /// Keeps the compiler from leaving out reads whose only use is to fill the cache.
     private var touched: UInt64 = 0
 
-    /// - Parameter keepingRecent: how many of the newest transactions to keep.
-    package init(options: TreeOptions, keepingRecent recentLimit: Int = 0) {
+    /// - Parameter keepingRecent: how many of the newest transactions to keep, and their greatest total size.
+    package init(options: TreeOptions, keepingRecent recentLimit: (count: Int, bytes: Int) = (0, 0)) {
         tree = DataTree(options: options)
         self.recentLimit = recentLimit
+    }
+
+    /// Removes and encodes the newest transactions. Each is freed once it is encoded, so they never exist twice.
+    package mutating func takeRecent() -> [Proposal] {
+        var proposals: [Proposal] = []
+        while let oldest = recent.popFirst() { proposals.append(Proposal(oldest.transaction)) }
+        recentBytes = 0
+        return proposals
     }
 
     package mutating func beginSnapshot() { tree.beginLoading() }
@@ -51,9 +61,13 @@ package struct TreeLoader: RecoveryTarget {
 
     package mutating func replay(_ transaction: Transaction) {
         tree.apply(transaction, effects: &effects)
-        if recentLimit > 0 {
-            recent.append(transaction)
-            if recent.count > recentLimit { _ = recent.popFirst() }
+        if recentLimit.count > 0 {
+            let bytes = TransactionCodec.usualBytes(transaction.change)
+            recent.append((transaction, bytes))
+            recentBytes += bytes
+            while recent.count > recentLimit.count || recentBytes > recentLimit.bytes, let oldest = recent.popFirst() {
+                recentBytes -= oldest.bytes
+            }
         }
         if let mismatch = effects.digestMismatch {
             // The first few mismatches are enough for a diagnosis.

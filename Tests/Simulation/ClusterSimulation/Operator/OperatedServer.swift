@@ -98,7 +98,7 @@ final class OperatedServer {
         tree.digestEnabled = settings.planted != .servesWrongDigest
         (server.digestEnabled, server.tickMilliseconds) = (tree.digestEnabled, OperatorRun.tickMilliseconds)
         (server.serverID, server.turnNanoseconds) = (UInt8(id.rawValue), nil)
-        var loader = TreeLoader(options: tree, keepingRecent: settings.commitLogCount + 1)
+        var loader = TreeLoader(options: tree, keepingRecent: (settings.commitLogCount + 1, .max))
         let files = StoppedDirectory(
             disk: restingDisk, dataDirectory: "/data", logDirectory: logDirectory, options: storage)
         var found = MemberData()
@@ -123,7 +123,7 @@ final class OperatedServer {
         misread(&found)
         var replica = machine(
             ServerMachine(options: server, tree: loaded, commandWords: [], at: moment), found,
-            loader.recent.map { Proposal($0) }, settings, moment.now)
+            loader.takeRecent(), settings, moment.now)
         if case .aloneAsEarlierRelease = manner {} else if !isApache { replica.assess(found) }
         performer = StoragePerformer(store, for: replica)
         replica.handle(.start, at: moment)

@@ -173,7 +173,7 @@ package struct ReplicaServer: SimulatedServer {
         }
         var treeOptions = TreeOptions()
         treeOptions.hashSeed = seed
-        var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogCount + 1)
+        var loader = TreeLoader(options: treeOptions, keepingRecent: ensemble.commitLogLimit)
         let store: Store<PlantedDisk>
         var found: MemberData
         if cluster.servers == 1 {
@@ -203,7 +203,7 @@ package struct ReplicaServer: SimulatedServer {
                     pending: stored.pending,
                     role: cluster.role(of: id, planted), standaloneEnabled: false, server: server, rules: cluster.rules,
                     replayed: recovered.replayed, acceptedEpoch: epochs.accepted, currentEpoch: epochs.current,
-                    hasDatabase: !recovered.isBlank, history: loader.recent.map { Proposal($0) }, now: world.now)
+                    hasDatabase: !recovered.isBlank, history: loader.takeRecent(), now: world.now)
             }
         if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
         if setup.beginsWithAllVoters || roster != nil { replica.beginOnlyWithAllVoters() }

@@ -32,7 +32,7 @@ enum AgedNodes {
     /// A disk whose first snapshot contains the aged nodes.
     static let disk: SimulatedDisk = {
         var recovery = Recovery(disk: SimulatedDisk(), dataDirectory: "/data", logDirectory: "/data")
-        var empty = TreeLoader(options: TreeOptions(), keepingRecent: 0)
+        var empty = TreeLoader(options: TreeOptions())
         var snapshot = TreeSnapshot(tree)
         let digest = snapshot.digest
         do {

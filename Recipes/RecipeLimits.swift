@@ -179,6 +179,11 @@ package enum RecipeLimits {
         beyond: "The remaining nodes are read in later batches.",
         reason: "Other requests of the same client wait meanwhile.")
 
+    package static let cachedBytesAtOnce = Limit(
+        "bytes that a cache reads at once, per second of the session timeout", 196_608, .bytes,
+        beyond: "Fewer nodes are read at once, but at least one.",
+        reason: "The client's pings wait behind the replies, for a third of the timeout at 5 Mbit/s.")
+
     package static let brokenRounds = Limit(
         "broken rounds that a barrier remembers", 16, .times,
         beyond: "A member that resumes after more broken rounds throws an error with an unknown outcome.",
@@ -281,7 +286,8 @@ package enum RecipeLimits {
         (
             "Caches, groups, ids and barriers",
             [
-                cachedNodes, cachedBytes, cachedAtOnce, readBatch, readBatchBytes, remembered, pendingDeletions,
+                cachedNodes, cachedBytes, cachedAtOnce, cachedBytesAtOnce, readBatch, readBatchBytes, remembered,
+                pendingDeletions,
                 brokenRounds, checkedMembers,
             ]
         ),

@@ -23,6 +23,7 @@ struct CacheDriver: ~Copyable {
     private let limits: CacheLimits
     private var inbox: CacheInbox
     private var machine: CacheMachine
+    private var batchLimit: CacheBatchLimit
     private var watchMode: WatchMode
     /// Whether the persistent watch is armed; it outlives connections.
     private var isWatching = false
@@ -40,6 +41,7 @@ struct CacheDriver: ~Copyable {
         self.core = core
         self.limits = limits
         inbox = CacheInbox(limit: limits.nodes)
+        batchLimit = CacheBatchLimit(sessionTimeout: client.sessionTimeout)
         self.watchMode = watchMode
         machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: watchMode == .oneShot)
     }
@@ -202,22 +204,48 @@ struct CacheDriver: ~Copyable {
 
     // MARK: - Reading
 
-    /// Performs a batch of reads concurrently, and returns the results in the order of the batch.
-    private func read(
+    /// Performs a batch of reads, and returns the results in the order of the batch.
+    private mutating func read(
         _ requests: [CacheMachine.Read], _ group: inout DiscardingTaskGroup
     ) async throws(ZooKeeperError) -> [CacheMachine.ReadResult] {
         let reader = CacheReader(client: client, inbox: watchMode == .oneShot ? inbox : nil, root: core.path)
-        let answers = await withTaskGroup(of: IndexedAnswer.self) { readers in
-            for (place, request) in requests.enumerated() {
-                readers.addTask { IndexedAnswer(place: place, answer: await reader.read(request)) }
-            }
-            var answers = Array(repeating: CacheReader.Answer(result: .missing), count: requests.count)
-            for await placed in readers { answers[placed.place] = placed.answer }
-            return answers
+        var answers = requests.map { CacheReader.Answer(request: $0) }
+        try await advance(&answers, at: requests.indices.filter { requests[$0].listsChildren }, &group, reader.list)
+        let sizes = answers.map { $0.listing.map { Int($0.stat.dataLength) } ?? machine.dataBytes(at: $0.request.path) }
+        var unread = answers.indices.filter { answers[$0].result == nil }[...]
+        while !unread.isEmpty {
+            let places = Array(unread.prefix(batchLimit.count(of: unread.lazy.map { sizes[$0] })))
+            unread = unread.dropFirst(places.count)
+            try await advance(&answers, at: places, &group, reader.finish)
+            batchLimit.found(
+                places.compactMap { place in
+                    guard sizes[place] == nil, case .found(let node, _)? = answers[place].result else { return nil }
+                    return node.bytes.count
+                })
         }
-        for (key, watch) in answers.flatMap(\.armed) { wait(for: watch, key, &group) }
+        return answers.map { $0.result ?? .missing }
+    }
+
+    /// Takes one step of several reads concurrently.
+    private func advance(
+        _ answers: inout [CacheReader.Answer], at places: [Int], _ group: inout DiscardingTaskGroup,
+        _ step: @escaping @Sendable (inout CacheReader.Answer) async -> Void
+    ) async throws(ZooKeeperError) {
+        guard !places.isEmpty else { return }
+        await withTaskGroup(of: IndexedAnswer.self) { readers in
+            for place in places {
+                readers.addTask { [before = answers[place]] in
+                    var answer = before
+                    await step(&answer)
+                    return IndexedAnswer(place: place, answer: answer)
+                }
+            }
+            for await placed in readers { answers[placed.place] = placed.answer }
+        }
+        for place in places {
+            for (key, watch) in exchange(&answers[place].armed, with: []) { wait(for: watch, key, &group) }
+        }
         if let failure = answers.compactMap(\.failure).first { throw failure }
-        return answers.map(\.result)
     }
 
     /// Forwards a one-shot watch's event to the inbox. The watch survives reconnections, and ends with the session.

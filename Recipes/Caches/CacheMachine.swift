@@ -135,6 +135,9 @@ package struct CacheMachine: Sendable {
         return actions
     }
 
+    /// The size of a cached node's data; `nil` if the node is not cached.
+    func dataBytes(at path: String) -> Int? { nodes[NodeName(path)]?.node?.bytes.count }
+
     // MARK: - Scheduling reads
 
     private mutating func restart() {

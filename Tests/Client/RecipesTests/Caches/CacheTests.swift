@@ -185,8 +185,8 @@ struct CacheTests {
         }
     }
 
-    @Test("A cache keeps the one-shot watch on a node's data when the listing of that node fails")
-    func failedListing() async throws {
+    @Test("A cache keeps the one-shot watch on a node's children when the read of that node's data fails")
+    func failedRead() async throws {
         try await Live.run { live in
             let (writer, refuser) = (try await live.connect(), Refuser(with: .throttled))
             let relay = try Relay(refuser: refuser)
@@ -198,10 +198,10 @@ struct CacheTests {
             let task = CacheDriver.start(client, core, .subtree, CacheLimits(), watchMode: .oneShot)
             defer { task.cancel() }
             try await until { refuser.refusals > 0 }
-            #expect(refuser.stop().kind == "list \(live.path)")
+            #expect(refuser.stop().kind == "get \(live.path)")
             try await core.waitUntilFilled(timeout: .seconds(60))
-            try await writer.setData(at: live.path, to: [1])
-            try await until { core.node(at: live.path)?.bytes == [1] }
+            try await writer.create(live.path + "/a", [1])
+            try await until { core.node(at: live.path + "/a")?.bytes == [1] }
         }
     }
 

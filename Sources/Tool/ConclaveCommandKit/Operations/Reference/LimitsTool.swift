@@ -29,6 +29,7 @@ package enum LimitsPage {
         RecipeLimits.putBatch, RecipeLimits.putBatchBytes, RecipeLimits.sharedBytes, RecipeLimits.longListing,
         RecipeLimits.producers, RecipeLimits.readAhead, RecipeLimits.readAheadBytes, RecipeLimits.marks,
         RecipeLimits.knownNodes, RecipeLimits.providedParents, RecipeLimits.deletedRevisions, RecipeLimits.cachedAtOnce,
+        RecipeLimits.cachedBytesAtOnce,
         RecipeLimits.checkedMembers, RecipeLimits.readBatch, RecipeLimits.readBatchBytes, RecipeLimits.pendingDeletions,
         RecipeLimits.clockReadingSeconds, HTTPLimits.filePart,
     ].map(\.name)

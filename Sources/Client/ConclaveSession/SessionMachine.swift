@@ -85,7 +85,7 @@ package struct SessionMachine: Sendable {
     package init(_ options: SessionOptions, servers: ConnectString, seed: UInt64) {
         self.options = options
         chroot = servers.chroot
-        self.servers = ServerSelector(servers.hosts, seed: seed)
+        self.servers = ServerSelector(servers.hosts, usesTLS: options.usesTLS, seed: seed)
         identity = options.resumed ?? .none
         hasSeenQuorum = options.resumed != nil
         keepAlive = KeepAlive(timeoutMilliseconds: options.timeoutMilliseconds, pingsOften: options.pingsOften)
@@ -475,12 +475,13 @@ package struct SessionMachine: Sendable {
 
     // MARK: Connection attempts
 
-    private func attemptDeadline(now: Instant) -> Instant {
-        servers.deadline(timeoutMilliseconds: timeoutMilliseconds, hasSession: wasEstablished, now: now)
+    private func attemptDeadline(isResolved: Bool, now: Instant) -> Instant {
+        servers.deadline(
+            timeoutMilliseconds: timeoutMilliseconds, hasSession: wasEstablished, isResolved: isResolved, now: now)
     }
 
     private mutating func beginAttempt(now: Instant) {
-        phase = .resolving(deadline: attemptDeadline(now: now))
+        phase = .resolving(deadline: attemptDeadline(isResolved: false, now: now))
         let host = servers.nextHost(now: now)
         journal.record(.connecting, host)
         actions.append(.resolve(attempt: servers.attempt, host))
@@ -489,9 +490,9 @@ package struct SessionMachine: Sendable {
     private mutating func tryNextAddress(now: Instant) {
         guard let address = servers.nextAddress() else { return attemptFailed(now: now) }
         link &+= 1
-        phase = .connecting(deadline: attemptDeadline(now: now))
+        phase = .connecting(deadline: attemptDeadline(isResolved: true, now: now))
         actions.append(.connect(link: link, address: address))
-        hangDetector.dialled(others: servers.alternativeCount, now: now)
+        hangDetector.dialled(others: servers.alternativeCount, usesTLS: options.usesTLS, now: now)
     }
 
     private mutating func attemptFailed(now: Instant) {
@@ -597,7 +598,7 @@ package struct SessionMachine: Sendable {
     private mutating func lost(_ reason: String, byServer: Bool = false, now: Instant) {
         guard case .established(let since) = phase else { return }
         // Retry the same server first if it confirms pings, which identifies a Conclave server. Such a server closes
-        // its connections when it loses its leader, and lets clients wait for the next leader. Another server in the
+        // its busy connections when it loses its leader, and lets clients wait for the next leader. Another server in the
         // list may be the failed leader, and may hang.
         servers.lost(afterMilliseconds: now.milliseconds(since: since), mayReturn: byServer && hold.isConfirming)
         keepAlive.beginSearch(now: now)
@@ -765,8 +766,7 @@ package struct SessionMachine: Sendable {
             case ReservedXid.auth: authenticationAnswered(header, reader, now: now)
             case ReservedXid.setWatches: setWatchesAnswered(header, reader, now: now)
             case ReservedXid.confirmation: confirmationAnswered(header, reader, now: now)
-            case ReservedXid.heartbeat:
-                if !hangDetector.heartbeatAnswered(now: now) { dropConnection("unexpected heartbeat reply", now: now) }
+            case ReservedXid.heartbeat: heartbeatAnswered(now: now)
             default: answered(header, &reader, tooLong: nil, now: now)
             }
         } catch {
@@ -874,6 +874,18 @@ package struct SessionMachine: Sendable {
         if header.error == .ok, !isReadOnly { hold.answered(sentAt: sentAt, now: now) }
     }
 
+    /// Only Conclave's servers hold a ping back for their leader. Reconnecting to the same server would not help.
+    private var mayLeaveLaggingServer: Bool { hold.isConfirming && servers.alternativeCount > 0 }
+
+    private mutating func heartbeatAnswered(now: Instant) {
+        guard let sentAt = hangDetector.heartbeatAnswered(now: now) else {
+            return dropConnection("unexpected heartbeat reply", now: now)
+        }
+        if keepAlive.provesLag(heartbeatSentAt: sentAt, now: now), mayLeaveLaggingServer {
+            dropConnection("the server cannot get its leader to confirm the session", now: now)
+        }
+    }
+
     /// Handles the reply to the ``PingConfirmation`` request. Any reply other than the expected one means that the
     /// server does not confirm pings.
     private mutating func confirmationAnswered(_ header: ReplyHeader, _ body: ByteReader, now: Instant) {
@@ -924,7 +936,8 @@ package struct SessionMachine: Sendable {
         case .resolving(let deadline), .connecting(let deadline), .handshaking(_, let deadline), .closing(let deadline):
             return deadline
         case .established:
-            let next = min(keepAlive.readDeadline, keepAlive.pingDeadline)
+            let heartbeat = mayLeaveLaggingServer ? keepAlive.heartbeatDeadline : .distantFuture
+            let next = min(keepAlive.readDeadline, keepAlive.pingDeadline, heartbeat)
             return min(next, requests.answerDeadline, probe.dueAt ?? .distantFuture)
         }
     }
@@ -951,10 +964,16 @@ package struct SessionMachine: Sendable {
             requests.write(xid: ReservedXid.ping, .ping)
             keepAlive.sentPing(now: now)
         }
+        if mayLeaveLaggingServer, now >= keepAlive.heartbeatDeadline {
+            keepAlive.asked(now: now)
+            if hangDetector.beginHeartbeat(now: now) { writeHeartbeat() }
+        }
         if let due = probe.dueAt, now >= due, let host = probe.take(from: servers.hosts) {
             actions.append(.probe(host))
         }
     }
+
+    private mutating func writeHeartbeat() { requests.write(xid: ReservedXid.heartbeat, PingConfirmation.question) }
 
     private mutating func tickSearch(now: Instant) {
         guard now >= searchDeadline else { return }
@@ -980,7 +999,7 @@ package struct SessionMachine: Sendable {
         let awaitsAnswer = !isEstablished || sentCount > 0 || keepAlive.awaitsPing || watches.isRearming
         switch hangDetector.tick(awaitsAnswer: awaitsAnswer, idleMilliseconds: idle, now: now) {
         case nil: break
-        case .heartbeat: requests.write(xid: ReservedXid.heartbeat, PingConfirmation.question)
+        case .heartbeat: writeHeartbeat()
         case .check(let id, 0): actions.append(.check(id: id, nil))
         case .check(let id, let step): actions.append(.check(id: id, servers.hosts.other(step) ?? servers.current))
         case .leave(let step):

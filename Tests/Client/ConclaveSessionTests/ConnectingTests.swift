@@ -246,13 +246,15 @@ private func at(_ milliseconds: Int64) -> Instant { Instant(milliseconds: millis
 struct ServerSelectorTests {
     @Test("Returning to the previous server is one short attempt, followed by a full round without backoff")
     func returning() throws {
-        var servers = ServerSelector(try ConnectString("a:1,b:1").hosts, seed: 1)
+        var servers = ServerSelector(try ConnectString("a:1,b:1").hosts, usesTLS: false, seed: 1)
         let first = servers.nextHost(now: at(0))
         servers.lost(afterMilliseconds: 1_000, mayReturn: true)
         for (isFirst, limit) in [(true, 500), (false, 4_500), (true, 4_500)] as [(Bool, Int64)] {
             #expect(servers.nextDelayMilliseconds() == 0)
             #expect((servers.nextHost(now: at(0)) == first) == isFirst)
-            #expect(servers.deadline(timeoutMilliseconds: 9_000, hasSession: true, now: at(0)) == at(limit))
+            #expect(
+                servers.deadline(timeoutMilliseconds: 9_000, hasSession: true, isResolved: true, now: at(0))
+                    == at(limit))
             servers.attemptFailed()
         }
         #expect(servers.nextDelayMilliseconds() > 0)

@@ -64,6 +64,35 @@ struct HungServerTests {
         return (talk, host)
     }
 
+    @Test("With TLS, a slow handshake causes no checks, and ends only with the attempt's share of the timeout")
+    func slowHandshake() throws {
+        var talk = try Conversation("a:1,b:2,c:3") { $0.usesTLS = true }
+        talk.establish()
+        try talk.submit(.delete(path: "/a", version: -1))
+        talk.confirm()
+        talk.pass(1_000)
+        talk.reconnect()
+        let outcome = play(&talk, Scene())
+        #expect(outcome.checks == 0 && outcome.leftAfter == 3_000)
+    }
+
+    @Test("With TLS, the client still leaves a server that hangs after the handshake")
+    func hangsAfterHandshake() throws {
+        var talk = try Conversation("a:1,b:2,c:3") { $0.usesTLS = true }
+        talk.establish()
+        try talk.submit(.delete(path: "/a", version: -1))
+        #expect(play(&talk, Scene()).leftAfter == 1_100)
+    }
+
+    @Test("The addresses of one name share the session timeout, so that a dead one cannot use it up")
+    func deadAddress() throws {
+        var talk = try Conversation("pods:1") { $0.usesTLS = true }
+        talk.start()
+        guard case .resolve(let attempt, _)? = talk.actions().first else { throw CancellationError() }
+        talk.machine.resolved(attempt, addresses: 3, now: talk.now)
+        #expect(play(&talk, Scene()).leftAfter == 3_000)
+    }
+
     @Test("The client leaves a hung server after 1.1 s, and keeps its session and its hold window")
     func leaves() throws {
         var (talk, hung) = try served()

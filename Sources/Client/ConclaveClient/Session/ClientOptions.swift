@@ -200,6 +200,7 @@ extension ZooKeeperClient {
             options.maximumPendingRequests = maximumPendingRequests
             options.allowsReadOnly = allowsReadOnly
             options.usesKerberos = credentials.contains { $0.scheme == "kerberos" }
+            options.usesTLS = tls != nil
             options.login = try login()
             if options.login != nil { options.loginSecret = SystemRuntime.secret() }
             options.credentials = credentials.filter { !$0.isLogin }.map {

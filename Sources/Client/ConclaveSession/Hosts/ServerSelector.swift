@@ -3,11 +3,12 @@ import ConclaveCore
 /// Chooses the host and address that a session connects to next, and the backoff before that attempt.
 struct ServerSelector: Sendable {
     /// The timeout for reconnecting to the server that has just closed the connection. It is short because that
-    /// server's host may be about to stop responding.
+    /// server's host may be about to stop responding. It does not apply to TLS, whose handshake may take longer.
     private static let returnMilliseconds: Int64 = 500
 
     private(set) var hosts: HostList
     private var random: SeededRandom
+    private let usesTLS: Bool
     private var backoff = Backoff()
     /// Whether the current attempt is a reconnect to the server that has just closed the connection.
     private var isReturning = false
@@ -19,7 +20,8 @@ struct ServerSelector: Sendable {
     private var addressCount = 0
     private var address = 0
 
-    init(_ hosts: [HostAddress], seed: UInt64) {
+    init(_ hosts: [HostAddress], usesTLS: Bool, seed: UInt64) {
+        self.usesTLS = usesTLS
         random = SeededRandom(seed: seed)
         self.hosts = HostList(hosts, using: &random)
     }
@@ -33,9 +35,12 @@ struct ServerSelector: Sendable {
 
     /// Returns the deadline for a connection attempt: the session timeout divided by the number of servers, but at
     /// least 200 ms. The minimum is one second while there is no session yet that could expire during a slow attempt.
-    func deadline(timeoutMilliseconds: Int32, hasSession: Bool, now: Instant) -> Instant {
-        let share = max(Int64(timeoutMilliseconds) / Int64(hosts.count), hasSession ? 200 : 1_000)
-        return now.advanced(byMilliseconds: isReturning ? min(share, Self.returnMilliseconds) : share)
+    ///
+    /// - Parameter isResolved: whether the attempt goes to one of the host's addresses, which may be several servers.
+    func deadline(timeoutMilliseconds: Int32, hasSession: Bool, isResolved: Bool, now: Instant) -> Instant {
+        let servers = max(hosts.count, isResolved ? addressCount : 1)
+        let share = max(Int64(timeoutMilliseconds) / Int64(servers), hasSession ? 200 : 1_000)
+        return now.advanced(byMilliseconds: isReturning && !usesTLS ? min(share, Self.returnMilliseconds) : share)
     }
 
     mutating func nextDelayMilliseconds() -> Int64 { backoff.delay(hosts: hosts.count, using: &random) }

@@ -73,16 +73,21 @@ struct HangDetector: Sendable {
 
     /// Starts monitoring a new connection attempt.
     ///
-    /// - Parameter others: the number of other servers to fail over to. If it is 0, detection is off.
-    mutating func dialled(others: Int, now: Instant) {
+    /// - Parameters:
+    ///   - others: the number of other servers to fail over to. If it is 0, detection is off.
+    ///   - usesTLS: whether each check costs the servers a handshake. Detection then begins only when the session is
+    ///     established, so that a slow handshake causes no further ones.
+    mutating func dialled(others: Int, usesTLS: Bool, now: Instant) {
         (self.others, isConnecting, heartbeatSentAt, roundTripMilliseconds) = (others, true, nil, 0)
         (heardAt, falseAlarms) = (now, 0)
-        enter(others > 0 ? .suspecting : .off, for: Self.answerMilliseconds << abandoned, now: now)
+        enter(others > 0 && !usesTLS ? .suspecting : .off, for: Self.answerMilliseconds << abandoned, now: now)
     }
 
     mutating func established(askedAt: Instant, now: Instant) {
         (isConnecting, abandoned) = (false, 0)
         roundTripMilliseconds = min(now.milliseconds(since: askedAt), 1_000)
+        heardAt = now
+        enter(others > 0 ? .listening : .off, for: Self.quietMilliseconds, now: now)
     }
 
     mutating func stop() { (stage, deadline) = (.off, .distantFuture) }
@@ -98,11 +103,18 @@ struct HangDetector: Sendable {
         roundTripMilliseconds = min(roundTripMilliseconds, now.milliseconds(since: sentAt))
     }
 
-    /// Records a heartbeat reply. Returns `false` if no heartbeat was outstanding.
-    mutating func heartbeatAnswered(now: Instant) -> Bool {
-        guard let sentAt = heartbeatSentAt.take() else { return false }
-        answered(sentAt: sentAt, now: now)
+    /// Records that a heartbeat is sent, unless one is outstanding. Returns whether to send it.
+    mutating func beginHeartbeat(now: Instant) -> Bool {
+        guard heartbeatSentAt == nil else { return false }
+        heartbeatSentAt = now
         return true
+    }
+
+    /// Records a heartbeat reply, and returns the heartbeat's send time; `nil` if none was outstanding.
+    mutating func heartbeatAnswered(now: Instant) -> Instant? {
+        guard let sentAt = heartbeatSentAt.take() else { return nil }
+        answered(sentAt: sentAt, now: now)
+        return sentAt
     }
 
     /// Records that a server has answered the check with this id.
@@ -149,9 +161,7 @@ struct HangDetector: Sendable {
                 return nil
             }
             enter(.suspecting, for: Self.answerMilliseconds + 2 * roundTripMilliseconds, now: now)
-            guard isDue, heartbeatSentAt == nil else { return nil }
-            heartbeatSentAt = now
-            return .heartbeat
+            return isDue && beginHeartbeat(now: now) ? .heartbeat : nil
         case .suspecting:
             let check = Check(id: nextID, began: now)
             nextID &+= UInt32(Self.witnessLimit + 1)

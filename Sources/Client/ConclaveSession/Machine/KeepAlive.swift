@@ -1,17 +1,25 @@
 import ConclaveCore
 
-/// The timers derived from the session timeout: when to ping, when to drop a silent connection, and when to treat the
-/// session as expired.
+/// The timers derived from the session timeout: when to ping, when to leave a silent or lagging server, and when to
+/// treat the session as expired.
 struct KeepAlive: Sendable {
     /// The progress of the ``PingConfirmation`` request, which is sent at most once per connection.
     private enum Confirmation { case none, wanted, asked }
+
+    private struct Ping {
+        let sentAt: Instant
+        /// When the reply to a later heartbeat first showed that the server has read this ping.
+        var readAt: Instant?
+    }
 
     /// The maximum number of unanswered pings.
     private static var pingLimit: Int { 8 }
 
     var timeoutMilliseconds: Int32
-    /// When the unanswered pings were sent.
-    private var pings: [Instant] = []
+    /// The unanswered pings.
+    private var pings: [Ping] = []
+    /// When the client last wanted to learn whether the server holds a ping back.
+    private var askedAt = Instant.start
     private var confirmation = Confirmation.none
     /// The send time of the latest ping, or of a later write whose reply showed that the session is alive.
     private var lastProofSentAt = Instant.start
@@ -57,7 +65,7 @@ struct KeepAlive: Sendable {
     ///
     /// - Parameter oldestRequest: when the oldest request in flight was sent.
     func silentSince(oldestRequest: Instant?) -> Instant? {
-        [oldestRequest, pings.first].compactMap { $0 }.min().map { max($0, lastReceivedAt) }
+        [oldestRequest, pings.first?.sentAt].compactMap { $0 }.min().map { max($0, lastReceivedAt) }
     }
 
     var awaitsPing: Bool { !pings.isEmpty }
@@ -80,12 +88,31 @@ struct KeepAlive: Sendable {
     mutating func writeProved(sentAt: Instant) { lastProofSentAt = max(lastProofSentAt, sentAt) }
 
     mutating func sentPing(now: Instant) {
-        pings.append(now)
+        pings.append(Ping(sentAt: now))
         lastProofSentAt = now
     }
 
     /// Removes the oldest unanswered ping and returns its send time, or `nil` if no ping is outstanding.
-    mutating func pingAnswered() -> Instant? { pings.isEmpty ? nil : pings.removeFirst() }
+    mutating func pingAnswered() -> Instant? { pings.isEmpty ? nil : pings.removeFirst().sentAt }
+
+    /// When a heartbeat should find out whether an unanswered ping waits at the server or on the way.
+    var heartbeatDeadline: Instant {
+        pings.first.map { max($0.sentAt, askedAt).advanced(byMilliseconds: pingMilliseconds / 8 + 1) } ?? .distantFuture
+    }
+
+    mutating func asked(now: Instant) { askedAt = now }
+
+    /// Records the reply to a heartbeat, and returns whether it proves that the server lags behind its leader.
+    ///
+    /// A connection keeps its order, so a ping that is still unanswered was at the server from `readAt` until at least
+    /// `sentAt`. Slow links and pauses add nothing to that time. Its limit is what an idle client grants a silent server.
+    mutating func provesLag(heartbeatSentAt sentAt: Instant, now: Instant) -> Bool {
+        for index in pings.indices where pings[index].readAt == nil && pings[index].sentAt < sentAt {
+            pings[index].readAt = now
+        }
+        guard let readAt = pings.first?.readAt else { return false }
+        return sentAt >= readAt.advanced(byMilliseconds: readTimeoutMilliseconds - pingMilliseconds)
+    }
 
     var awaitsConfirmation: Bool { confirmation != .none }
 

@@ -32,6 +32,8 @@ package struct SessionOptions: Sendable {
     package var loginSecret: [UInt8] = []
     /// Whether the SASL login uses Kerberos instead of a password.
     package var usesKerberos = false
+    /// Whether each connection begins with a TLS handshake, which is costly for a server.
+    package var usesTLS = false
     /// An existing session to resume instead of creating a new one.
     package var resumed: SessionIdentity?
     /// Whether to record lifecycle events for ``SessionMachine/takeEvents(now:)``.

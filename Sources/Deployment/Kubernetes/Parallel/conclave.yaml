@@ -1,7 +1,7 @@
 # An ensemble of three. docs/operations/Kubernetes.md explains how to start and scale it,
 # and docs/operations/Recovery.md what to do after lost volumes.
 
-# Gives each pod a name, such as conclave-0.conclave.
+# Gives each pod a name, such as conclave-0.conclave. The name conclave gives clients the address of every pod.
 apiVersion: v1
 kind: Service
 metadata:
@@ -15,11 +15,12 @@ spec:
   selector:
     app.kubernetes.io/name: conclave
   ports:
+    - {name: client, port: 2181}
     - {name: quorum, port: 2888}
     - {name: election, port: 3888}
     - {name: metrics, port: 7000}
 ---
-# Routes clients to the pods that are ready.
+# One virtual address for the pods that are ready. Its clients cannot avoid a failed node, so prefer the name above.
 apiVersion: v1
 kind: Service
 metadata:

@@ -30,6 +30,8 @@ struct Member: Sendable {
     var history = HistoryTracker()
     private(set) var membership: Membership
     private(set) var soundness = DataIntegrity.whole
+    /// The moves of sessions that this server has heard of while it last served.
+    var moves = MoveCount.unknown
     var actions: [ReplicaAction] = []
 
     init(
@@ -74,10 +76,17 @@ struct Member: Sendable {
 
     // MARK: Serving
 
-    /// - Parameter epoch: the leader's epoch; `nil` in read-only mode. The tree advances to the epoch's first zxid, so
-    ///   that clients that have seen that zxid elsewhere can connect.
+    /// The moves that this server reports to its next leader. It knows none of an epoch in which it has not served.
+    var knownMoves: MoveCount { moves.epoch == log.currentEpoch ? moves : .unknown }
+
+    /// - Parameters:
+    ///   - epoch: the leader's epoch; `nil` in read-only mode. The tree advances to the epoch's first zxid, so that
+    ///     clients that have seen that zxid elsewhere can connect.
+    ///   - hasMissedNoMove: whether the clients of the kept connections are known not to have moved under an earlier
+    ///     leader.
     mutating func serve(
-        as role: ServingRole, in epoch: Int64?, leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false
+        as role: ServingRole, in epoch: Int64?, leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false,
+        hasMissedNoMove: Bool = false
     ) {
         if let epoch {
             candidacy.served()
@@ -85,14 +94,27 @@ struct Member: Sendable {
             server.metrics.beganServing(as: role, now: now)
             elector.updateVote(peerEpoch: epoch, now: now)
         }
-        server.startServing(
-            as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) },
-            leaderRevalidation: leaderRevalidation, isRelayed: isRelayed, at: moment)
         let (shown, time) = (membership.configuration, moment.wall.milliseconds)
-        server.withTree {
+        // No watch reports this change of the configuration's node.
+        let hasChanged = server.withTree {
             $0.installConfiguration(
                 Array(shown.text.utf8), version: Zxid(rawValue: shown.version), timeMilliseconds: time)
         }
+        if hasChanged || !hasMissedNoMove { server.closeKeptConnections() }
+        server.startServing(
+            as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) },
+            leaderRevalidation: leaderRevalidation, isRelayed: isRelayed, at: moment)
+    }
+
+    /// Stops serving, and lets clients wait briefly for the next leader, because an election usually ends sooner than a
+    /// client would find another server.
+    mutating func stopServing() {
+        let (roundTrip, waits) = (elector.roundTripMilliseconds, !storage.isStopping && options.beatMilliseconds > 0)
+        if server.role.hasQuorum {
+            let longest = min(options.leaderTimeoutMilliseconds + 8 * roundTrip, Self.longestClientWaitMilliseconds)
+            server.handshake.electionEnds = now.advanced(byMilliseconds: longest)
+        }
+        server.stopServing(at: moment, expectingLeaderWithin: waits ? 2 * options.beatMilliseconds + roundTrip : 0)
     }
 
     /// Starts read-only mode, in which clients that allow it read this server's possibly stale tree without a leader.

@@ -266,6 +266,7 @@ package struct ReplicaMachine: Sendable {
 
     private mutating func tick() {
         let now = member.now
+        if member.server.role == .none, member.elector.machine.isAnswered { member.server.handshake.awaitElection() }
         member.server.tick(at: member.moment)
         member.storage.tick(now: now)
         if now >= member.elector.nextDeadline { member.elector.tick(now: now) }
@@ -504,10 +505,7 @@ package struct ReplicaMachine: Sendable {
         }
         member.candidacy.ended(
             following: learner?.leader, hasReached: learner?.hasNotReachedLeader != true, now: member.now)
-        // Let new clients wait briefly, because the election usually ends sooner than a rejected client would find a
-        // server.
-        member.server.stopServing(
-            at: member.moment, expectingLeaderWithin: isStopping ? 0 : 2 * member.options.beatMilliseconds)
+        member.stopServing()
         member.server.dropInFlight(after: member.log.lastLogged)
         member.actions.append(.roleChanged(.none))
     }

@@ -146,13 +146,18 @@ package struct ServerMachine: Sendable {
         for ping in connections.takeLatePings() { read(ping, ByteReader([])) }
         sessions.expireGlobal(&connections, &pipeline)
         if role.isPreparing { pipeline.deleteExpiredNodes(now: now) }
-        if handshake.endsWaiting(now: now) { resumePaused() }
+        if handshake.endsWaiting(now: now) {
+            if role == .none { closeKeptConnections() }
+            resumePaused()
+        }
         sessions.expireLocal(&connections)
         connections.closeSilent()
     }
 
     // MARK: Roles
 
+    /// Begins to serve, and asks the leader about the session of each connection that is still kept.
+    ///
     /// - Parameters:
     ///   - epochStart: the epoch's zxid with counter 0, which precedes the leader's first transaction.
     ///   - leaderRevalidation: on a learner, the level from its leader's ``LeaderInfo``.
@@ -173,15 +178,31 @@ package struct ServerMachine: Sendable {
         sessions.beforeLogin = ExtensionBeforeLogin(as: role, leader: leaderRevalidation, isRelayed: isRelayed)
         sessions.become(role, now: now, &pipeline)
         handshake.leaderFound(now: now)
+        if role == .leader, !options.leaderServesClients { connections.closeSessions(.leaderDoesNotServe) }
+        for slot in connections.keptSlots {
+            guard let session = connections[slot].session, !sessions.local.contains(session) else {
+                release(slot)
+                continue
+            }
+            // Ask as for a ping, which never takes a session from the server to which its client has moved.
+            let timeout = connections[slot].sessionTimeoutMilliseconds
+            forwarder.ask(.kept(connections[slot].id), about: session, timeoutMilliseconds: timeout, purpose: .ping)
+        }
     }
 
-    /// Disconnects all clients. Transactions that are already logged are still applied if they commit.
-    /// - Parameter milliseconds: how long clients that connect from now on wait for the next leader.
+    /// Stops serving. Transactions that are already logged are still applied if they commit.
+    ///
+    /// - Parameter milliseconds: how long new clients, and connections without a request in flight, wait for the next
+    ///   leader. All other clients are disconnected.
     mutating func stopServing(at moment: Moment, expectingLeaderWithin milliseconds: Int64 = 0) {
         advance(to: moment)
         if role.hasQuorum { handshake.expectLeader(withinMilliseconds: milliseconds, now: now) }
         served.through = tree.lastProcessed
-        connections.closeSessions(.notServing)
+        if milliseconds == 0 || role == .readOnly {
+            connections.closeSessions(.notServing)
+        } else if role.hasQuorum {
+            connections.keepSessions(unanswered: forwarder.unansweredPings)
+        }
         pipeline.dropUnlogged()
         pipeline.leadsThrough = .distantFuture
         forwarder = RequestForwarder()
@@ -189,8 +210,22 @@ package struct ServerMachine: Sendable {
         authenticator.audit.abandon()
     }
 
-    /// Replaces the tree after the history was truncated, repaired or replaced.
+    /// Gives up the connections that wait for the next leader.
+    mutating func closeKeptConnections() { for slot in connections.keptSlots { connections.close(slot, .notServing) } }
+
+    /// Lets a kept connection proceed.
+    private mutating func release(_ slot: Int?) {
+        guard let slot else { return }
+        for request in connections.release(slot) { ping(request) }
+        begin(slot)
+    }
+
+    /// Closes the connections of a session whose client has reconnected to another server.
+    mutating func moved(_ session: SessionID) { forwarder.closeConnections(ofMoved: session, &connections) }
+
+    /// Replaces the tree after the history was truncated, repaired or replaced. No watch reports the differences.
     mutating func replace(_ tree: DataTree) {
+        closeKeptConnections()
         pipeline.drop(after: Zxid(rawValue: .min))
         withTree { $0 = tree }
         pipeline.restart(authenticator.options, now: now)
@@ -310,6 +345,7 @@ package struct ServerMachine: Sendable {
         defer { resumePaused() }
         switch forwarder.takeQuestion(about: session) {
         case .join(let id): begin(sessions.revalidated(session, on: id, isValid: isValid, &connections, &pipeline))
+        case .kept(let id): release(sessions.confirmed(session, keptOn: id, isValid: isValid, &connections))
         case .beforeLogin(let id): sessions.answerBeforeLogin(on: id, isExtended: isValid, &connections, &pipeline)
         // A ping's reply bypasses the reply order, because the leader may answer before earlier writes are committed.
         case .ping(let request) where isValid: if connections.isOpen(request) { connections.reply(to: request) }
@@ -366,6 +402,10 @@ package struct ServerMachine: Sendable {
         }
         guard let session = connections.hold(slot, under: load) else { return }
         while let request = RequestIntake.nextHeldPing(on: slot, of: session, &connections) {
+            guard !connections[slot].isKept else {
+                holdOrAnswer(kept: request)
+                continue
+            }
             touch(session, timeoutMilliseconds: connections[slot].sessionTimeoutMilliseconds)
             if request.operation == .ping {
                 dispatch(request, ByteReader([]))
@@ -373,6 +413,13 @@ package struct ServerMachine: Sendable {
                 connections.fail(request, .noNode)
             }
         }
+    }
+
+    /// A kept connection's ping waits for the leader. Its heartbeat is answered, because that reply says only that this
+    /// server runs, and the client would otherwise open further connections to find that out.
+    private mutating func holdOrAnswer(kept request: Request) {
+        guard request.operation != .ping else { return connections.keep(request) }
+        connections.reply(to: request, .noNode, zxid: Zxid(rawValue: -1))
     }
 
     private mutating func resumeSession(_ request: ConnectRequest, on slot: Int) {

@@ -224,13 +224,13 @@ struct SimulateArguments {
     /// Returns a function that runs one seed, and keeps a trace if its second argument is `true`.
     func traced(_ profile: FaultProfile) -> @Sendable (UInt64, Bool) -> RunReport {
         let lines = lines
-        if clientsMove {
-            var servers = checked(.init())
+        let bug = recipes == nil ? planted.flatMap(PlantedBug.init(rawValue:)) : nil
+        if clientsMove || bug?.needsMoves == true {
+            var servers = checked(.init(planted: bug))
             servers.finishesInput = true
             let sweep = MovingSweep(profile, servers: servers, clients: (), options: options(profile))
             return { sweep.run(seed: $0, keepsTrace: $1, traceLimit: lines) }
         }
-        let bug = recipes == nil ? planted.flatMap(PlantedBug.init(rawValue:)) : nil
         if hasForeignParties || bug?.needsForeignParties == true { return foreign(profile, planted: bug) }
         guard let recipes else {
             let sweep = clusters(profile)

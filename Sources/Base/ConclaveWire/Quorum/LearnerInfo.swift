@@ -102,7 +102,8 @@ package struct LeaderInfo: Equatable, Sendable {
     }
 }
 
-/// The payload of ACKEPOCH: `int currentEpoch | claim | byte 1`. The packet's zxid field holds the learner's last zxid.
+/// The payload of ACKEPOCH: `int currentEpoch | claim | byte 1 | long epoch | long moves`. The packet's zxid field holds
+/// the learner's last zxid.
 package struct AckEpoch: Equatable, Sendable {
     /// The epoch of the learner's current history. It is `nil` (-1 on the wire) if the learner had already accepted the
     /// new epoch, in which case this acknowledgement must not count towards the quorum.
@@ -113,6 +114,9 @@ package struct AckEpoch: Equatable, Sendable {
     /// Whether the learner promises to report a session after each of its requests. Conclave's learners up to release
     /// a745ac62 report only the first request in each tick. Like `history`, this is not sent to Apache's leaders.
     package var reportsEveryRequest = false
+    /// The moves of sessions that the learner has heard of; `nil` if it does not understand ``SessionMove``. It is sent
+    /// only together with the two fields above.
+    package var moves: MoveCount?
 
     package init(currentEpoch: Int64?) { self.currentEpoch = currentEpoch }
 
@@ -122,14 +126,21 @@ package struct AckEpoch: Equatable, Sendable {
         currentEpoch = epoch == -1 ? nil : Int64(epoch)
         reportsEveryRequest = reader.remaining == 1 || reader.remaining > 12
         history = try? HistoryClaim(from: &reader)
+        guard history != nil, reader.remaining >= 17 else { return }
+        try reader.skip(1)
+        moves = MoveCount(epoch: try reader.readInt64(), count: try reader.readInt64())
     }
 
-    /// The encoded payload: 4 bytes, plus 12 with `history`, plus one with `reportsEveryRequest`.
+    /// The encoded payload: 4 bytes, plus 12 with `history`, one with `reportsEveryRequest`, and 16 with `moves`.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 4)
         writer.writeInt32(currentEpoch.map(Int32.init(truncatingIfNeeded:)) ?? -1)
         history?.encode(into: &writer)
         if reportsEveryRequest { writer.writeByte(1) }
+        if let moves, history != nil, reportsEveryRequest {
+            writer.writeInt64(moves.epoch)
+            writer.writeInt64(moves.count)
+        }
         return writer.bytes
     }
 }

@@ -45,6 +45,8 @@ package struct QuorumPacket: Equatable, Sendable {
         /// Learner to leader: the epoch is accepted; see ``AckEpoch``.
         case ackEpoch = 18
         case informAndActivate = 19
+        /// Leader to learner, only between Conclave's servers: a session has reconnected; see ``SessionMove``.
+        case moved = 0xC0C1
     }
 
     /// The size of an empty packet: the kind, the zxid, and the length fields of the data and the identities.

@@ -133,6 +133,12 @@ package struct ElectionMachine: Sendable {
         if case .settled(let ballot) = phase { ballot.vote.leader } else { nil }
     }
 
+    /// Whether the election has ended, or another voter takes part in it. If not, this server may just be cut off.
+    package var isAnswered: Bool {
+        guard case .looking(let looking) = phase else { return phase != .idle }
+        return peers.contains { looking.ballots[$0.id] != nil }
+    }
+
     /// The voters whose latest dial failed and that have not connected since.
     package var absentVoters: [ServerID] { peers.filter { $0.isAbsent && $0.isReachable != true }.map(\.id) }
 

@@ -10,13 +10,14 @@ struct EpochDiscovery: Sendable {
     /// The epoch in which this learner requests a snapshot, because it could not use the DIFF or TRUNC that the leader
     /// sent.
     private let wantsSnapshotIn: Int64?
+    private let moves: MoveCount
     /// The leader's epoch; 0 before it is known.
     private(set) var epoch: Int64 = 0
     private(set) var leaderRevalidation = RevalidationLevel.plain
     private var leaderKnowsIDs = false
 
-    init(accepted: Int64, current: Int64, wantsSnapshotIn: Int64?) {
-        (acceptedEpoch, currentEpoch, self.wantsSnapshotIn) = (accepted, current, wantsSnapshotIn)
+    init(accepted: Int64, current: Int64, wantsSnapshotIn: Int64?, moves: MoveCount) {
+        (acceptedEpoch, currentEpoch, self.wantsSnapshotIn, self.moves) = (accepted, current, wantsSnapshotIn, moves)
     }
 
     var wantsSnapshot: Bool { wantsSnapshotIn == epoch }
@@ -35,7 +36,7 @@ struct EpochDiscovery: Sendable {
     /// Builds ACKEPOCH. Only a new promise from a server with intact data counts towards the leader's quorum.
     func acknowledgement(lastZxid: Zxid, claim: HistoryClaim?, hasForgotten: Bool) -> QuorumPacket {
         var ack = AckEpoch(currentEpoch: epoch > acceptedEpoch && !hasForgotten ? currentEpoch : nil)
-        if leaderKnowsIDs { (ack.history, ack.reportsEveryRequest) = (claim, true) }
+        if leaderKnowsIDs { (ack.history, ack.reportsEveryRequest, ack.moves) = (claim, true, moves) }
         // Reporting no zxid makes the leader send a snapshot. The real zxid was reported and counted on the previous
         // connection.
         return QuorumPacket(.ackEpoch, zxid: wantsSnapshot ? QuorumPacket.noZxid : lastZxid, data: ack.data)

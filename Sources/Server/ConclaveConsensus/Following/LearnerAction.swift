@@ -82,6 +82,8 @@ package enum LearnerAction: Equatable, Sendable {
     /// The leader's reply to ``LearnerMachine/revalidate(_:timeoutMilliseconds:purpose:)``, which says whether the
     /// session is alive.
     case revalidated(SessionID, Bool)
+    /// A client has reconnected. Close its session's connections and record the count before the next PING is answered.
+    case moved(SessionMove)
 
     // MARK: End
 

@@ -62,6 +62,8 @@ package struct LearnerMachine: Sendable {
     private var own: LocalHistory?
     /// The description of the leader's history that came with its DIFF, TRUNC or SNAP.
     package private(set) var offer: HistoryOffer?
+    /// The MOVED that preceded UPTODATE; `nil` if the leader does not announce moves.
+    package private(set) var firstMove: SessionMove?
 
     private(set) var phase = Phase.connecting
     private var dialer: LeaderDialer
@@ -93,16 +95,18 @@ package struct LearnerMachine: Sendable {
     ///   - lastZxid: the newest transaction in the local log, all of which must be applied; -1 if there is no database.
     ///   - wantsSnapshotIn: the epoch from ``LearnerAction/startOver(wantsSnapshotIn:)``; otherwise `nil`.
     ///   - configuration: the configuration in force.
+    ///   - moves: the moves of sessions that this server has heard of in `currentEpoch`.
     package init(
         options: EnsembleOptions, role: EnsembleMember.Role, leader: ServerID, acceptedEpoch: Int64,
         currentEpoch: Int64,
         lastZxid: Zxid, wantsSnapshotIn: Int64? = nil, configuration: EnsembleConfiguration,
-        hasForgotten: Bool = false, own: LocalHistory? = nil, now: Instant
+        hasForgotten: Bool = false, own: LocalHistory? = nil, moves: MoveCount = .unknown, now: Instant
     ) {
         self.options = options
         (self.lastZxid, self.hasForgotten, self.own) = (lastZxid, hasForgotten, own)
         dialer = LeaderDialer(options, now: now)
-        discovery = EpochDiscovery(accepted: acceptedEpoch, current: currentEpoch, wantsSnapshotIn: wantsSnapshotIn)
+        discovery = EpochDiscovery(
+            accepted: acceptedEpoch, current: currentEpoch, wantsSnapshotIn: wantsSnapshotIn, moves: moves)
         membership = LearnerMembership(configuration, options: options, role: role, leader: leader)
         // Use the highest possible limit. The leader's limits may exceed this server's, and committed transactions must
         // be accepted.
@@ -294,6 +298,7 @@ package struct LearnerMachine: Sendable {
         // The learner forwards nothing before it serves, so it ignores any earlier reply.
         case .sync: if phase == .serving { actions.append(.syncAnswered) }
         case .revalidate: if phase == .serving { receivedRevalidation(packet) }
+        case .moved: receivedMove(packet)
         case .diff, .truncate, .snapshot, .leaderInfo:
             end("server \(leader) sent \(packet.kind) after synchronisation had begun")
         case .request, .ack, .followerInfo, .observerInfo, .ackEpoch:
@@ -669,6 +674,13 @@ package struct LearnerMachine: Sendable {
             return end("server \(leader) sent a malformed session revalidation reply")
         }
         actions.append(.revalidated(answer.session, answer.isValid))
+    }
+
+    private mutating func receivedMove(_ packet: QuorumPacket) {
+        guard let move = try? SessionMove(packet.data) else {
+            return end("server \(leader) sent a malformed notice of a moved session")
+        }
+        if phase == .serving { actions.append(.moved(move)) } else { firstMove = move }
     }
 
     /// Forwards a client's request to the leader. The call is ignored unless the learner serves; the caller learns from

@@ -53,6 +53,8 @@ struct ConnectedLearner: Sendable {
     var storesHistoryBeforeEpoch = false
     /// Whether the learner is of an earlier release of Conclave; see ``AckEpoch/reportsEveryRequest``.
     var reportsOncePerTick = false
+    /// See ``AckEpoch/moves``.
+    var moves: MoveCount?
     /// The newest transaction in the learner's log when it connected.
     var lastZxid = Zxid.zero
     /// The first packet of a learner that has lost data. It is held until a quorum confirms that this server still led

@@ -43,6 +43,7 @@ package struct LeaderMachine: Sendable {
     private var learners = LearnerSet()
     private(set) var tracker: ProposalTracker
     private var lease: LeaderLease
+    private var moves: MoveLedger
     private var nextBeat: Instant
     /// Limits the bytes of uncommitted proposals.
     private var window: SendWindow
@@ -74,12 +75,13 @@ package struct LeaderMachine: Sendable {
     ///   - lastZxid: the newest transaction in the local log, or the start of a later epoch in which this server took
     ///     part.
     ///   - history: the tail of the local log. It is ignored unless it ends with the newest transaction.
+    ///   - moves: the moves of sessions that this server has heard of in `currentEpoch`.
     package init(
         options: EnsembleOptions, configuration: EnsembleConfiguration, lastSeen: EnsembleConfiguration? = nil,
         acceptedEpoch: Int64, currentEpoch: Int64, lastZxid: Zxid, history: CommittedLog,
-        naming: ClusterIDAgreement? = nil, now: Instant
+        naming: ClusterIDAgreement? = nil, moves: MoveCount = .unknown, now: Instant
     ) {
-        (self.options, self.naming) = (options, naming)
+        (self.options, self.naming, self.moves) = (options, naming, MoveLedger(own: moves))
         quorum = JointQuorum(configuration, leader: options.myID)
         // A zxid with counter 0 marks the start of an epoch and has no transaction, so a complete history may end
         // before it.
@@ -346,8 +348,9 @@ package struct LeaderMachine: Sendable {
         // A learner without data, or without a new promise, does not count towards the quorum.
         if isOpen, ack.currentEpoch != nil, lastZxid.rawValue != -1, let voter = voter(slot) {
             supporters.insert(voter)
+            moves.promised(knowing: ack.moves)
         }
-        learners[slot].lastZxid = lastZxid
+        (learners[slot].lastZxid, learners[slot].moves) = (lastZxid, isRelay ? nil : ack.moves)
         learners[slot].storesHistoryBeforeEpoch = ack.history != nil
         learners[slot].reportsOncePerTick =
             naming != nil && !ack.reportsEveryRequest && (ack.history != nil || learners[slot].leaseMilliseconds != nil)
@@ -580,6 +583,10 @@ package struct LeaderMachine: Sendable {
     /// Sends UPTODATE.
     private mutating func sendUpToDate(_ slot: Int, now: Instant) {
         learners[slot].enter(.serving, now: now)
+        if let known = learners[slot].moves {
+            let first = SessionMove(count: moves.count, hasMissedNone: moves.isComplete(known, before: epoch))
+            learners[slot].stream.send(QuorumPacket(.moved, data: first.data).bytes, into: &actions)
+        }
         let claim = learners[slot].knowsIDs ? naming?.claim : nil
         learners[slot].stream.send(QuorumPacket(.upToDate, data: claim?.data).bytes, into: &actions)
         actions.append(.synchronised(learners[slot].link, learners[slot].serverID))
@@ -738,6 +745,22 @@ package struct LeaderMachine: Sendable {
         guard let slot = slot(of: link), learners[slot].stage == .serving else { return }
         learners[slot].stream.send(QuorumPacket(.revalidate, data: answer.data).bytes, into: &actions)
         removeClosedLearners()
+    }
+
+    /// The moves of sessions in this epoch.
+    package var moveCount: MoveCount { MoveCount(epoch: epoch, count: moves.count) }
+
+    /// Whether this server has heard of every move that an earlier leader can have confirmed.
+    package var hasMissedNoMove: Bool { moves.isComplete(moves.own, before: epoch) }
+
+    /// Tells the learners that a session has reconnected, to the learner on `link` or else to this server.
+    /// - Returns: the time that ``followedAt`` must reach before a quorum is known to have heard of the move.
+    package mutating func moved(_ session: SessionID, to link: LinkID?, now: Instant) -> Instant {
+        moves.moved()
+        learners.announce(SessionMove(count: moves.count, session: session), owner: link, into: &actions)
+        removeClosedLearners()
+        // A PING that has already left at this instant precedes the notice, and so proves nothing.
+        return max(now, Instant(nanoseconds: lease.lastPing.nanoseconds + 1))
     }
 
     /// Handles a sync that a learner has forwarded. The reply goes after the COMMIT of `last` and before the next

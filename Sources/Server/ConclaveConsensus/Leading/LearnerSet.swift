@@ -132,6 +132,14 @@ struct LearnerSet: Sendable {
         if let answering { tell(answering) }
     }
 
+    /// Announces a move. The learner on `owner` has the session now, and so is told only the count.
+    mutating func announce(_ move: SessionMove, owner: LinkID?, into actions: inout [LeaderAction]) {
+        for slot in indices where learners[slot].stage == .serving && learners[slot].moves != nil {
+            let told = learners[slot].link == owner ? SessionMove(count: move.count) : move
+            learners[slot].stream.send(QuorumPacket(.moved, data: told.data).bytes, into: &actions)
+        }
+    }
+
     /// Commits a change of the configuration, under which `leader` leads.
     mutating func activate(_ proposal: Proposal, leader: ServerID, into actions: inout [LeaderAction]) {
         let commit = QuorumPacket(

@@ -26,11 +26,15 @@ struct ClientConnection: Sendable {
         case closing
     }
 
-    /// Why the connection's next request has to wait; see ``TurnBudget``.
+    /// Why the connection's next request has to wait.
     enum Delay: Sendable {
-        case none, untilTurn
+        case none
+        /// The connection has spent its share of the ``TurnBudget``.
+        case untilTurn
         /// The connection waits until all of its outstanding requests are answered.
         case untilAnswered
+        /// The connection waits for the next leader to confirm its session; see ``KeptConnection``.
+        case untilConfirmed
     }
 
     let id: ConnectionID
@@ -68,6 +72,14 @@ struct ClientConnection: Sendable {
     var isClosing: Bool { if case .closing = phase { true } else { false } }
 
     var isLoggingIn: Bool { if case .loggingIn = phase { true } else { false } }
+
+    var isKept: Bool { delay == .untilConfirmed }
+
+    /// Whether the connection may outlast its server's role, because no request on it has an unknown outcome.
+    var mayBeKept: Bool {
+        guard case .established = phase else { return false }
+        return order.outstanding == 0 && credentials.isAdmitted && !isAbandoned && !isKept
+    }
 
     /// Whether everything that the client has sent so far is answered.
     var isFinished: Bool { phase != .command && order.outstanding == 0 && !decoder.hasFrame }

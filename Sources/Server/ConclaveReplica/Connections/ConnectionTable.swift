@@ -25,6 +25,7 @@ struct ConnectionTable: Sendable {
     private var freeSlots: [Int] = []
     private var freshCount = 0
     private var logins = PendingLogins()
+    private var kept: [Int: KeptConnection] = [:]
     private var pingsDue = Instant.distantFuture
     private var paused = RingBuffer<ConnectionID>()
     private var dirty: [(slot: Int, id: ConnectionID)] = []
@@ -159,7 +160,40 @@ struct ConnectionTable: Sendable {
         case .closing:
             watches.removeAll(of: slots[slot].id.rawValue)
             logins.end(slot)
+            if slots[slot].isKept { kept[slot] = nil }
         }
+    }
+
+    // MARK: Elections
+
+    /// The slots of the connections that wait for the next leader, sorted.
+    var keptSlots: [Int] { kept.keys.sorted() }
+
+    /// Suspends the connections that may outlast this server's role, and closes all others that have a session.
+    ///
+    /// A connection that the last leader has not confirmed is closed too. Its client may have moved before this server
+    /// joined that leader.
+    mutating func keepSessions(unanswered pings: [Request]) {
+        for slot in slots.indices where slots[slot].session != nil {
+            guard slots[slot].mayBeKept else {
+                close(slot, .notServing)
+                continue
+            }
+            (slots[slot].delay, kept[slot]) = (.untilConfirmed, KeptConnection())
+        }
+        for ping in pings where isOpen(ping) { keep(ping) }
+    }
+
+    mutating func keep(_ ping: Request) { kept[ping.slot]?.pings.append(ping) }
+
+    /// Sends a kept connection the events that it has missed, and lets it proceed.
+    /// - Returns: its unanswered pings.
+    mutating func release(_ slot: Int) -> [Request] {
+        guard let held = kept.removeValue(forKey: slot) else { return [] }
+        (slots[slot].delay, slots[slot].touchedUntil) = (.none, now)
+        slots[slot].output.writeRaw(held.events.bytes)
+        markDirty(slot)
+        return held.pings
     }
 
     // MARK: Handshakes
@@ -413,16 +447,35 @@ struct ConnectionTable: Sendable {
     ///   missed while disconnected.
     mutating func sendEvent(_ kind: WatchEvent.Kind, _ path: NodePath, zxid: Zxid, _ slot: Int) {
         guard !slots[slot].isClosing else { return }
-        let before = slots[slot].output.count
-        slots[slot].output.writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
+        let before = self[events: slot].count
+        self[events: slot].writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
+        let after = self[events: slot].count
         // Exclude the frame's length prefix, as the statistics for replies do.
-        statistics.eventBytes &+= slots[slot].output.count - before - 4
+        statistics.eventBytes &+= after - before - 4
         budget.spend(TurnBudget.event)
         sent(slot)
-        guard slots[slot].output.count > options.outputLimitBytes else { return }
+        guard after > options.outputLimitBytes else { return }
         // The client is not reading its events, so free the buffer and close the connection.
         slots[slot].output = ByteWriter()
         close(slot, .outputLimit(options.outputLimitBytes))
+    }
+
+    /// The buffer for a connection's watch events.
+    private subscript(events slot: Int) -> ByteWriter {
+        @inline(__always) _read {
+            if slots[slot].isKept {
+                yield kept[slot, default: KeptConnection()].events
+            } else {
+                yield slots[slot].output
+            }
+        }
+        @inline(__always) _modify {
+            if slots[slot].isKept {
+                yield &kept[slot, default: KeptConnection()].events
+            } else {
+                yield &slots[slot].output
+            }
+        }
     }
 
     @inline(__always)
@@ -495,7 +548,7 @@ struct ConnectionTable: Sendable {
     mutating func endRun(_ slot: Int) { if budget.isCharging { budget.endRun(&slots[slot].share) } }
 
     /// The turn of a postponed connection has come.
-    mutating func endDelay(_ slot: Int) { slots[slot].delay = .none }
+    mutating func endDelay(_ slot: Int) { if !slots[slot].isKept { slots[slot].delay = .none } }
 
     mutating func pause(_ slot: Int, readsAhead: Bool = false) {
         slots[slot].isHeld = true

@@ -5,8 +5,10 @@ import ConclaveWire
 ///
 /// Source: ClientProtocol.md, section 2 (order of the decisions) and section 13.
 struct Handshake: Sendable {
-    /// While there is no leader, new clients wait for one until this time instead of being rejected.
+    /// While there is no leader, new clients and kept connections wait for one until this time.
     private(set) var expectsLeaderUntil: Instant?
+    /// The time to which that wait is extended if other servers take part in the election.
+    var electionEnds = Instant.start
     private(set) var throttle: ConnectionThrottle
     /// The four-letter words that the driver answers. Any other first four bytes are the length of a frame.
     private let words: Set<String>
@@ -24,6 +26,8 @@ struct Handshake: Sendable {
         guard milliseconds > 0 else { return }
         expectsLeaderUntil = max(expectsLeaderUntil ?? now, now.advanced(byMilliseconds: milliseconds))
     }
+
+    mutating func awaitElection() { expectsLeaderUntil = expectsLeaderUntil.map { max($0, electionEnds) } }
 
     mutating func leaderFound(now: Instant) { if expectsLeaderUntil != nil { expectsLeaderUntil = now } }
 

@@ -29,6 +29,8 @@ struct RequestForwarder: Sendable {
     enum Question: Sendable {
         /// A client has reconnected to this server with the session.
         case join(ConnectionID)
+        /// This server has kept the session's connection through an election.
+        case kept(ConnectionID)
         /// A client has asked for the session, and has yet to log in.
         case beforeLogin(ConnectionID)
         /// A client has sent a ping. It trusts its session while pings are answered, and only the leader expires
@@ -165,6 +167,20 @@ struct RequestForwarder: Sendable {
         return question
     }
 
+    /// The pings that the leader has not answered, in no particular order.
+    var unansweredPings: [Request] {
+        questions.values.flatMap { $0.compactMap { if case .ping(let request) = $0 { request } else { nil } } }
+    }
+
+    /// Closes the connections that have a session or wait for it, because its client has reconnected. The requests that
+    /// are still to be read from them must never be performed.
+    func closeConnections(ofMoved session: SessionID, _ connections: inout ConnectionTable) {
+        connections.close(session: session, .sessionMoved(session))
+        for case .join(let id) in questions[session] ?? RingBuffer() {
+            if let slot = connections.slot(of: id) { connections.close(slot, .sessionMoved(session)) }
+        }
+    }
+
     // MARK: For observers
 
     mutating func relay(_ call: LeaderCall, of observer: UInt64, _ connections: inout ConnectionTable) {
@@ -189,10 +205,7 @@ struct RequestForwarder: Sendable {
     /// connections for that session.
     private mutating func move(_ session: SessionID, to observer: UInt64, _ connections: inout ConnectionTable) {
         observers[session] = observer
-        connections.close(session: session, .sessionMoved(session))
-        for case .join(let id) in questions[session] ?? RingBuffer() {
-            if let slot = connections.slot(of: id) { connections.close(slot, .sessionMoved(session)) }
-        }
+        closeConnections(ofMoved: session, &connections)
     }
 
     /// Records that the session no longer belongs to any observer.

@@ -15,6 +15,8 @@ struct Leading: Sendable {
     /// The proposals that are held back until the pending reconfiguration is committed.
     private var afterChange: [Proposal] = []
     private var revalidationReplies = RevalidationReplies()
+    /// Whether this step has added replies that wait for a PING. One PING at its end serves them all.
+    private var needsPing = false
     /// The proposals of the current step. The array is reused to avoid allocations.
     private var batch: [Proposal] = []
 
@@ -24,7 +26,7 @@ struct Leading: Sendable {
             options: member.options, configuration: member.membership.configuration,
             lastSeen: member.membership.pending,
             acceptedEpoch: member.epochToExceed, currentEpoch: log.currentEpoch, lastZxid: log.lastLogged,
-            history: log.recent, naming: member.makeIDAgreement(), now: now)
+            history: log.recent, naming: member.makeIDAgreement(), moves: member.knownMoves, now: now)
         hub = LearnerHub(machine)
         beginsHistory = member.isEmpty && !member.history.floor.isTemporary
         for (link, bytes) in member.earlyLinks.take() {
@@ -129,7 +131,8 @@ struct Leading: Sendable {
         case .activate(let epoch):
             member.history.joined(hub.machine.naming?.trail)
             member.updateHistory()
-            member.serve(as: .leader, in: epoch)
+            member.moves = hub.machine.moveCount
+            member.serve(as: .leader, in: epoch, hasMissedNoMove: hub.machine.hasMissedNoMove)
             refreshView(&member)
             if beginsHistory {
                 member.actions.log(.warning, FirstEpoch.announcement(of: epoch, at: member.moment.wall))
@@ -168,6 +171,7 @@ struct Leading: Sendable {
             revalidate(session, of: nil, timeoutMilliseconds: timeout, purpose: purpose, &member)
             moved = true
         }
+        if exchange(&needsPing, with: false) { hub.machine.confirm(now: member.now) }
         guard !revalidationReplies.isEmpty, let followed = hub.machine.followedAt else { return moved }
         revalidationReplies.committed(through: member.server.tree.lastProcessed)
         while let entry = revalidationReplies.next(followedAt: followed) {
@@ -193,10 +197,17 @@ struct Leading: Sendable {
         let isValid = member.server.revalidate(
             session, by: place, timeoutMilliseconds: timeoutMilliseconds, purpose: purpose, at: member.moment)
         let answer = RevalidationAnswer(session: session, isValid: isValid)
-        let write = isValid && purpose == .reconnect && link != nil ? member.server.lastWriteInFlight(of: session) : nil
-        revalidationReplies.append(
-            .init(asked: member.now, link: link, purpose: purpose, answer: answer), behind: write)
-        hub.machine.confirm(now: member.now)
+        var (asked, write) = (member.now, Zxid?.none)
+        if isValid, purpose == .reconnect {
+            asked = hub.machine.moved(session, to: link, now: member.now)
+            member.moves = hub.machine.moveCount
+            if link != nil {
+                member.server.moved(session)
+                write = member.server.lastWriteInFlight(of: session)
+            }
+        }
+        revalidationReplies.append(.init(asked: asked, link: link, purpose: purpose, answer: answer), behind: write)
+        needsPing = true
     }
 
     // MARK: Time

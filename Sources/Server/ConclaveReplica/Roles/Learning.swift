@@ -48,7 +48,8 @@ struct Learning: Sendable {
             configuration: member.membership.configuration,
             // A server that has not skipped epochs yet must not complete the leader's quorum.
             hasForgotten: member.isHealing || member.history.floor.mustSkip,
-            own: member.elector.greeting == nil ? nil : member.history.own(digest: member.digest), now: member.now)
+            own: member.elector.greeting == nil ? nil : member.history.own(digest: member.digest),
+            moves: member.knownMoves, now: member.now)
     }
 
     /// Closes all connections. Observers are first sent the pending commits, which may designate the next leader.
@@ -288,6 +289,9 @@ struct Learning: Sendable {
             guard let told = member.server.revalidated(session, isValid: isValid, at: moment) else { break }
             let answer = RevalidationAnswer(session: session, isValid: told.isValid)
             relay?.machine.answer(answer, on: LinkID(rawValue: told.observer), now: now)
+        case .moved(let move):
+            member.moves.count = move.count
+            member.server.moved(move.session)
         case .startOver(let epoch):
             if let old = link.take() { member.close(old, "reconnecting to fetch a snapshot") }
             machine = Self.machine(from: machine.leader, as: machine.role, wantsSnapshotIn: epoch, member)
@@ -304,6 +308,7 @@ struct Learning: Sendable {
     /// Empties the tree to load the leader's snapshot. Memory now differs from the disk until the new tree is written.
     /// A local snapshot in progress is abandoned, because it would mix the two trees.
     private func beginSnapshot(_ member: inout Member) {
+        member.server.closeKeptConnections()
         member.log.requireReload()
         member.snapshots.abandon(&member.storage)
         member.server.dropInFlight(after: .zero)
@@ -333,8 +338,10 @@ struct Learning: Sendable {
             member.updateHistory { $0.claim = .proposed(id, epoch: epoch) }
         }
         member.recordSoleVoter()
+        member.moves = machine.firstMove.map { MoveCount(epoch: epoch, count: $0.count) } ?? .unknown
         member.serve(
-            as: role, in: epoch, leaderRevalidation: machine.leaderRevalidation, isRelayed: master != machine.leader)
+            as: role, in: epoch, leaderRevalidation: machine.leaderRevalidation, isRelayed: master != machine.leader,
+            hasMissedNoMove: machine.firstMove?.hasMissedNone == true)
         member.actions.log(.info, "this server follows server \(machine.leader) in epoch \(epoch)", .following)
         if member.options.observerPort != nil, role == .follower {
             let relaying = LeaderMachine(

@@ -186,6 +186,7 @@ struct SessionTracker: Sendable {
                 connections.close(oldSlot, .sessionMoved(session))
             }
         } else if role.asksAboutSessions {
+            forwarder.closeConnections(ofMoved: session, &connections)
             forwarder.ask(
                 .join(connections[slot].id), about: session, timeoutMilliseconds: timeout, purpose: .reconnect)
         } else if revalidate(
@@ -216,6 +217,17 @@ struct SessionTracker: Sendable {
             return slot
         }
         return nil
+    }
+
+    /// Handles the leader's reply about the session of a kept connection.
+    /// - Returns: the connection's slot if it may proceed.
+    func confirmed(
+        _ session: SessionID, keptOn id: ConnectionID, isValid: Bool, _ connections: inout ConnectionTable
+    ) -> Int? {
+        guard let slot = connections.slot(of: id), !connections[slot].isClosing else { return nil }
+        // The session has ended or moved. A client that is still there learns which when it reconnects.
+        if !isValid { connections.close(slot, .notServing) }
+        return isValid ? slot : nil
     }
 
     /// Handles a createSession transaction that has been applied.

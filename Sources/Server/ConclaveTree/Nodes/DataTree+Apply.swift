@@ -66,13 +66,16 @@ extension DataTree {
 
     /// Writes the ensemble's configuration to `/zookeeper/config`. Each server does this locally when it starts
     /// serving, so the change is not a transaction and does not affect the digest.
-    package mutating func installConfiguration(_ text: [UInt8], version: Zxid, timeMilliseconds: Int64) {
+    /// - Returns: whether the node has changed.
+    @discardableResult
+    package mutating func installConfiguration(_ text: [UInt8], version: Zxid, timeMilliseconds: Int64) -> Bool {
         let path: NodePath = "/zookeeper/config"
-        guard let node = find(path), data(of: node) != text else { return }
+        guard let node = find(path), data(of: node) != text else { return false }
         var ignored = TreeEffects(isRecording: false)
         let header = TransactionHeader(session: .none, cxid: 0, zxid: version, timeMilliseconds: timeMilliseconds)
         let record = ChangeRecord(.reconfig, data: text.indices, number: -1)
         apply(record, at: path.utf8.span, text.span, nil, header, &ignored)
+        return true
     }
 
     /// Suspends digest checks through `zxid`, because the tree may already contain parts of transactions up to that

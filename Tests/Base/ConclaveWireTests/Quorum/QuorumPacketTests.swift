@@ -18,7 +18,7 @@ struct QuorumPacketTests {
         }
     }
 
-    @Test("Captured quorum packets decode to their recorded kinds, and cover every kind")
+    @Test("Captured quorum packets decode to their recorded kinds, and cover every kind that Apache has")
     func kinds() throws {
         let names: [String: QuorumPacket.Kind] = [
             "REQUEST": .request, "PROPOSAL": .proposal, "ACK": .ack, "COMMIT": .commit, "PING": .ping,
@@ -33,7 +33,7 @@ struct QuorumPacketTests {
             #expect(packet.kind == names[vector.type], "\(vector.type)")
             seen.insert(packet.kind)
         }
-        #expect(seen.count == QuorumPacket.Kind.allCases.count)
+        #expect(Set(QuorumPacket.Kind.allCases).subtracting(seen) == [.moved])
     }
 
     @Test(

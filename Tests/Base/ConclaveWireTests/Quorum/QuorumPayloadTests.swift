@@ -66,6 +66,19 @@ struct QuorumPayloadTests {
         #expect(throws: DecodingError.truncated) { try AckEpoch([0]) }
     }
 
+    @Test("The count of moves extends ACKEPOCH without changing its earlier fields, and a short MOVED is refused")
+    func moves() throws {
+        var ack = AckEpoch(currentEpoch: 3)
+        (ack.history, ack.reportsEveryRequest) = (.unnamed, true)
+        let earlier = ack.data
+        #expect(try AckEpoch(earlier).moves == nil)
+        ack.moves = MoveCount(epoch: 3, count: 7)
+        #expect(try AckEpoch(ack.data) == ack && ack.data.starts(with: earlier))
+        let move = SessionMove(count: 7, session: SessionID(rawValue: 9), hasMissedNone: true)
+        #expect(try SessionMove(move.data) == move)
+        for end in 0..<17 { #expect(throws: DecodingError.truncated) { try SessionMove(Array(move.data[..<end])) } }
+    }
+
     @Test("Captured forwarded requests round-trip with body and identities, and null or short ones are refused")
     func forwardedRequests() throws {
         for packet in try captured("REQUEST") {

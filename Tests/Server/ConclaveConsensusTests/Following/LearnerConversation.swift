@@ -100,6 +100,7 @@ struct LearnerConversation {
         case .pingReceived: ["ping"]
         case .syncAnswered: ["synced"]
         case .revalidated(let session, let isValid): ["session \(session) \(isValid ? "lives" : "is gone")"]
+        case .moved(let move): ["session \(move.session) has moved"]
         case .designated(let server): ["designated \(server)"]
         case .startOver(let epoch): ["ask for a snapshot in epoch \(epoch)"]
         case .lookAgain(_, let isStale): [isStale ? "look again, stale" : "look again"]

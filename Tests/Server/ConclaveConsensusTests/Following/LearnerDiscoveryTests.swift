@@ -187,7 +187,7 @@ struct EpochDiscoveryTests {
         "ACKEPOCH carries a current epoch only for a new promise from a learner that has lost no data",
         arguments: [5, 6] as [Int64], [false, true])
     func promise(epoch: Int64, hasForgotten: Bool) throws {
-        var discovery = EpochDiscovery(accepted: 5, current: 3, wantsSnapshotIn: nil)
+        var discovery = EpochDiscovery(accepted: 5, current: 3, wantsSnapshotIn: nil, moves: .unknown)
         let answer = discovery.offered(
             epoch, LeaderInfo(revalidation: .confirmed, beatMilliseconds: 0), to: .participant)
         #expect(answer == (epoch == 6 ? .promise : .followWithoutPromise))

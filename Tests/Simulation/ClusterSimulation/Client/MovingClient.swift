@@ -7,6 +7,9 @@ import ConclaveWire
 ///
 /// The client checks its own answers. It either creates a new node, whose path the answer must contain, or tries to
 /// create a node that always exists.
+///
+/// The network may delay the last write of a connection, and the end of that connection, until long after the client has
+/// moved. The client imitates that with a ``StaleConnection``.
 package struct MovingClient: SimulatedClient {
     package typealias Model = TreeModel<Int64>
 
@@ -15,6 +18,7 @@ package struct MovingClient: SimulatedClient {
     private static let rule = "an answer tells the outcome of its own request"
     private static let taken = NodePath("/zookeeper")
     private static let patienceMilliseconds: Int64 = 1_000
+    private static let staleLimit = 8
 
     private struct Connection {
         let link: Link
@@ -38,6 +42,7 @@ package struct MovingClient: SimulatedClient {
 
     private let paceMilliseconds: Int64
     private var connection: Connection?
+    private var stale: [StaleConnection] = []
     private var session: ConnectResponse?
     private var lastZxidSeen = Zxid.zero
     private var leftWrites = false
@@ -53,12 +58,14 @@ package struct MovingClient: SimulatedClient {
 
     package mutating func finish(world: inout World) {
         leave(&world)
+        for old in exchange(&stale, with: []) { world.close(old.link) }
         (isFinished, nextDeadline) = (true, .distantFuture)
     }
 
     package mutating func tick(world: inout World) {
         guard world.now >= nextDeadline else { return }
         nextDeadline = world.now.advanced(byMilliseconds: 1 + world.random.below(paceMilliseconds * 2))
+        for index in stale.indices { stale[index].tick(&world) }
         guard let connection, world.now < connection.deadline else { return move(&world) }
         guard connection.isWelcomed, connection.asked.count < 8 else { return }
         write(&world)
@@ -70,6 +77,10 @@ package struct MovingClient: SimulatedClient {
     // MARK: Links
 
     private mutating func move(_ world: inout World) {
+        if stale.count < Self.staleLimit, let old = connection, old.isWelcomed, world.random.chance(perMille: 300) {
+            stale.append(StaleConnection(old.link, replies: old.replies))
+            (leftWrites, connection) = (leftWrites || !old.asked.isEmpty, nil)
+        }
         leave(&world)
         connection = Connection(
             link: world.dial(world.random.index(below: world.serverCount), .client),
@@ -95,7 +106,10 @@ package struct MovingClient: SimulatedClient {
 
     package mutating func dialFailed(_ link: Link, world: inout World) { closed(link, world: &world) }
 
-    package mutating func closed(_ link: Link, world: inout World) { if link == connection?.link { leave(&world) } }
+    package mutating func closed(_ link: Link, world: inout World) {
+        stale.removeAll { $0.link == link }
+        if link == connection?.link { leave(&world) }
+    }
 
     // MARK: Requests and answers
 
@@ -113,6 +127,9 @@ package struct MovingClient: SimulatedClient {
     }
 
     package mutating func received(_ bytes: Span<UInt8>, on link: Link, world: inout World) {
+        if let index = stale.firstIndex(where: { $0.link == link }), stale[index].received(bytes, &world) {
+            world.close(stale.remove(at: index).link)
+        }
         guard link == connection?.link else { return }
         connection?.replies.append(bytes)
         connection?.deadline = world.now.advanced(byMilliseconds: Self.patienceMilliseconds)
@@ -134,9 +151,11 @@ package struct MovingClient: SimulatedClient {
         defer { leftWrites = false }
         guard response.timeoutMilliseconds > 0 else {
             session = nil
+            for old in exchange(&stale, with: []) { world.close(old.link) }
             return leave(&world)
         }
         if leftWrites { journal += 1 }
+        for index in stale.indices where response.session == session?.session { stale[index].moved(&world) }
         session = response
         connection?.isWelcomed = true
         write(&world)

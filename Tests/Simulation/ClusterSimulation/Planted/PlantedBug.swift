@@ -103,6 +103,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A leader synchronises every follower as if it were known to store its history before its epoch.
     case trustsEveryFollower
 
+    // Found by runs in which clients move (`simulate --moves`).
+    /// A server is not told which sessions have moved, and so keeps their old connections through an election.
+    case keepsMovedSessions
+    /// A server keeps its connections although it has missed a move, as it can in one election or in two in a row.
+    case keepsAfterMissedMoves
+
+    package var needsMoves: Bool { self == .keepsMovedSessions || self == .keepsAfterMissedMoves }
+
     package var needsForeignParties: Bool { self == .answersWithoutExtending || self == .trustsEveryFollower }
 
     package var needsSlowDisks: Bool { self == .ignoresOtherDisks || self == .syncsInSeries }

@@ -61,7 +61,8 @@ extension ReplicaServer {
     mutating func tampered(quorum bytes: [UInt8], toLeader: Bool) -> [UInt8] {
         let concerned: Bool
         switch planted {
-        case .commitsAtOnce, .changesProposals, .revivesSessions: concerned = !toLeader
+        case .commitsAtOnce, .changesProposals, .revivesSessions, .keepsMovedSessions, .keepsAfterMissedMoves:
+            concerned = !toLeader
         case .forwardsTwice, .electsTheStale, .tellsLongerTimeout, .givesNoSignOfLife: concerned = toLeader
         default: concerned = false
         }
@@ -89,6 +90,10 @@ extension ReplicaServer {
             packet.data = body
         case (.revivesSessions, .revalidate):
             if let data = packet.data, data.count >= 9 { packet.data = Array(data[..<8]) + [1] }
+        case (.keepsMovedSessions, .moved), (.keepsAfterMissedMoves, .moved):
+            guard var move = try? SessionMove(packet.data) else { break }
+            if planted == .keepsMovedSessions { move.session = .none } else { move.hasMissedNone = true }
+            packet.data = move.data
         case (.forwardsTwice, .request): if plantedBugState.onceIn(20) { return [packet, packet] }
         case (.tellsLongerTimeout, .request): packet.data = packet.data.map { lowered(request: $0) }
         case (.electsTheStale, .ackEpoch):

@@ -123,7 +123,7 @@ extension ZabModel {
             try channel.advance(from: .ackLD, to: .upToDate)
             try require(isBroadcasting, "LeaderProcessACKLD", "sends UPTODATE before a quorum has its history")
             return .upToDate
-        case .ping, .revalidate, .sync: return nil
+        case .ping, .revalidate, .sync, .moved: return nil
         default: throw Rejection("MessageLegal", "a leader sends \(packet.kind)")
         }
     }

@@ -51,4 +51,36 @@ struct RevisionWrite: Sendable {
             [step] + deletions.map { .delete(Self.entry($0.version, of: path)) }
             + [.create(Self.entry(version, of: path), bytes, acl: acl)]
     }
+
+    /// Writes and records the successor of `version`, and records that version's bytes too if they are given.
+    static func record(
+        _ bytes: [UInt8], replacing replaced: [UInt8]?, of version: Int32, at path: String, entries: [VersionName],
+        limit: Int, acl: [ACL], _ attempt: Attempt
+    ) async throws(ZooKeeperError) -> Stat {
+        let old = VersionName(version)
+        let late = replaced.map {
+            Self(
+                $0, as: version, of: path, after: .check(path, version: version), entries: entries, limit: .max,
+                acl: acl)
+        }
+        let new = Self(
+            bytes, as: version &+ 1, of: path, after: .setData(path, bytes, version: version),
+            entries: late == nil || entries.contains(old) ? entries : entries + [old], limit: limit, acl: acl)
+        var operations = (late?.operations ?? []) + new.operations
+        do throws(ZooKeeperError) {
+            // A large value gets a transaction of its own, because it may not fit into a request beside its successor.
+            if let late, let replaced, replaced.count + 2 * bytes.count >= RecipeLimits.largeItem.value {
+                _ = try await attempt.client.transaction(late.operations)
+                operations = new.operations
+            }
+            let result = try await attempt.client.transaction(operations)[operations.count - new.operations.count]
+            for entry in new.leftovers { attempt.removePersistent(entry) }
+            guard case .dataSet(let stat) = result else { throw ZooKeeperError(.protocolViolation, path: path) }
+            return stat
+        } catch let error where error.code == .invalidACL && acl != ConfigurationHistory.closedACL(for: acl) {
+            return try await record(
+                bytes, replacing: replaced, of: version, at: path, entries: entries, limit: limit,
+                acl: ConfigurationHistory.closedACL(for: acl), attempt)
+        }
+    }
 }

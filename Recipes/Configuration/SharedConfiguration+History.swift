@@ -51,38 +51,42 @@ extension SharedConfiguration {
     /// - Parameters:
     ///   - version: the version of the revision to restore.
     ///   - expectation: the state that the node must currently be in.
-    /// - Throws: `noNode` if the history does not have that revision, `noAuth` if the history's ACL names a writer that
-    ///   the value's does not, or the errors of ``publish(_:expecting:)``.
-    /// - Cost: one round trip more than publishing.
+    /// - Throws: `noNode` if the history does not have that revision, or the errors of ``publish(_:expecting:)``. The call
+    ///   only warns if the history's ACL names a writer that the value's does not, or refuses the new entry.
+    /// - Cost: two round trips more than publishing.
     @discardableResult
     public func rollBack(
         to version: Int32, expecting expectation: Expectation = .anything
     ) async throws -> ConfigurationRevision<Value> {
-        let bytes = try await sessions.ask { client throws(ZooKeeperError) in try await restorable(version, client) }
-        return try await publish(try value(of: bytes), as: bytes, expecting: expectation)
-    }
-
-    private func restorable(_ version: Int32, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [UInt8] {
-        let (history, entry) = (RevisionWrite.history(of: path), RevisionWrite.entry(version, of: path))
-        var pipeline = Pipeline(client)
-        let (access, folder, own) = (pipeline.acl(of: path), pipeline.acl(of: history), pipeline.acl(of: entry))
-        let stored = pipeline.data(at: entry)
-        await pipeline.send()
-        guard let node = try await stored.valueIfPresent() else {
+        let entry = RevisionWrite.entry(version, of: path)
+        let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: entry) }
+        guard let node else {
             throw ZooKeeperError(.noNode, path: entry, message: "the history has no version \(version)")
         }
-        let acl: [ACL]
-        do {
-            acl = try await access.value()
-        } catch let error where error.code == .noAuth {
-            // A client may be allowed to write a node that it may not read.
-            return node.bytes
+        if let warning = await warningAboutOtherWriters(of: [version]) {
+            report(InvalidConfiguration(warning), "version \(version) may have been changed since it was published")
         }
-        let others = try await folder.value() + own.value()
-        if let objection = ConfigurationHistory.objection(toRestoringFrom: others, into: acl) {
-            throw ZooKeeperError(.noAuth, path: history, message: objection)
+        let value = try value(of: node.bytes)
+        do throws(ZooKeeperError) {
+            return try await publish(value, as: node.bytes, expecting: expectation)
+        } catch {
+            guard error.code == .noAuth, options.historyLimit > 0, error.path != path else { throw error }
+            report(error, "the restored value is not added to the history")
         }
-        return node.bytes
+        return try await publish(value, as: node.bytes, expecting: expectation, records: false)
+    }
+
+    /// Returns a warning if a client that the value's ACL does not name as a writer may change one of these entries.
+    package func warningAboutOtherWriters(of versions: [Int32]) async -> String? {
+        var pipeline = Pipeline(client)
+        let paths = [path, RevisionWrite.history(of: path)] + versions.map { RevisionWrite.entry($0, of: path) }
+        let replies = paths.map { pipeline.acl(of: $0) }
+        await pipeline.send()
+        // An ACL that cannot be read gives no warning, and must not keep anybody from a rollback.
+        var lists: [[ACL]?] = []
+        for reply in replies { lists.append(try? await reply.value()) }
+        let others = lists.dropFirst().flatMap { $0 ?? [] }
+        return lists[0].flatMap { ConfigurationHistory.warning(aboutWritersIn: others, of: $0) }
     }
 
     // MARK: - Publishing
@@ -159,40 +163,33 @@ extension SharedConfiguration {
         }
         // A client may be allowed to write a node that it may not read. A lost connection fails the next reply too.
         let listed = (try? await access.value()) ?? []
-        let acl = client.copy(of: listed, resolvingWith: acl)
+        let acl = client.copy(of: listed)
         let (stored, wanted) = (try await folder.valueIfPresent(), ConfigurationHistory.data(limit: limit))
-        var entries = try await listing.valueIfPresent()?.names.compactMap { VersionName($0) } ?? []
+        let entries = try await listing.valueIfPresent()?.names.compactMap { VersionName($0) } ?? []
         // The history's node is persistent, so it also keeps the value's node from being removed as a container.
-        if stored == nil { try await client.create(history, wanted, acl: RevisionWrite.historyACL(for: acl)) }
+        if stored == nil {
+            try await client.create(
+                history, wanted, acl: RevisionWrite.historyACL(for: client.copy(of: listed, isSecret: false)))
+        }
 
         func readable(_ path: String) async throws(ZooKeeperError) -> NodeData? {
             if case .data(let node) = try await client.read([.data(path)])[0] { node } else { nil }
         }
-        // Swift 6.2 would otherwise make a local function concurrent, and refuse to share `attempt` with it.
-        nonisolated(nonsending) func record(
-            _ bytes: [UInt8], as version: Int32, after step: WriteOperation
-        ) async throws(ZooKeeperError) -> OperationResult? {
-            let write = RevisionWrite(
-                bytes, as: version, of: path, after: step, entries: entries, limit: limit, acl: acl)
-            let result = try await client.transaction(write.operations).first
-            for entry in write.leftovers { attempt.removePersistent(entry) }
-            let gone = ConfigurationHistory.surplus(among: entries, adding: VersionName(version), limit: limit)
-            entries = entries.filter { !gone.contains($0) && $0.version != version } + [VersionName(version)]
-            return result
+        var replaced: [UInt8]?
+        // The history's last change was this value's own recording, unless it was published without one, or copied.
+        let isRecorded = stored?.stat.pzxid == old.mzxid && entries.contains(VersionName(old.version))
+        if ConfigurationHistory.lacks(old, among: isRecorded && acl == .open ? entries : [], limit: limit) {
+            let entry = try await readable(RevisionWrite.entry(old.version, of: path))
+            // An entry that this client cannot read counts as missing, because its writer may not have known this
+            // client's hash. Only a client that knows the whole ACL replaces it, or others would lose their access.
+            let stays =
+                entry == nil ? acl.count != listed.count && entries.contains(VersionName(old.version)) : isRecorded
+            if !stays, let value = try await readable(path), !isVacant(value), value.bytes != entry?.bytes {
+                replaced = value.bytes
+            }
         }
-        // An entry that this client cannot read counts as missing, because its writer may not have known this client's
-        // hash. Only a client that knows the whole ACL replaces it, or others would lose their access.
-        let (entry, isWhole) = (RevisionWrite.entry(old.version, of: path), acl.count == listed.count)
-        let isOpen = acl == .open || !isWhole ? true : try await readable(entry) != nil
-        if ConfigurationHistory.lacks(old, among: isOpen ? entries : [], limit: limit),
-            let value = try await readable(path),
-            !isVacant(value)
-        {
-            // This is a transaction of its own, because the value may not fit into a request beside its successor.
-            _ = try await record(value.bytes, as: old.version, after: .check(path, version: old.version))
-        }
-        let result = try await record(bytes, as: old.version &+ 1, after: .setData(path, bytes, version: old.version))
-        guard case .dataSet(let stat)? = result else { throw ZooKeeperError(.protocolViolation, path: path) }
+        let stat = try await RevisionWrite.record(
+            bytes, replacing: replaced, of: old.version, at: path, entries: entries, limit: limit, acl: acl, attempt)
         if let stored, stored.bytes != wanted,
             stored.bytes.isEmpty || ConfigurationHistory.limit(in: stored.bytes) != nil
         {

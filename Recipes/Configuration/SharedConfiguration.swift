@@ -147,10 +147,10 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Publishes the given bytes, which decode to a value that has been validated.
     func publish(
-        _ value: Value, as bytes: [UInt8], expecting expectation: Expectation
+        _ value: Value, as bytes: [UInt8], expecting expectation: Expectation, records: Bool = true
     ) async throws(ZooKeeperError) -> ConfigurationRevision<Value> {
         let client = client
-        let stat = try await write(bytes, expecting: expectation, client)
+        let stat = try await write(bytes, expecting: expectation, records: records && options.historyLimit > 0, client)
         let revision = ConfigurationRevision(
             value: value, version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
         learn(revision, storedAs: bytes, from: client)
@@ -214,18 +214,18 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     // MARK: - Private
 
     private func write(
-        _ bytes: [UInt8], expecting expectation: Expectation, _ client: ZooKeeperClient
+        _ bytes: [UInt8], expecting expectation: Expectation, records: Bool, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
-                return try await writeNode(bytes, expecting: expectation, client)
+                return try await writeNode(bytes, expecting: expectation, records: records, client)
             } catch {
                 guard expectation == .nothing, error.code == .nodeExists, error.path == path else { throw error }
                 guard let found = try await readConflictingNode(client, error) else { continue }
                 guard isVacant(found) else { throw error }
                 do throws(ZooKeeperError) {
                     try await LastingNode(client, at: path, acl: acl).keep(found.stat)
-                    return try await writeNode(bytes, expecting: .version(found.stat.version), client)
+                    return try await writeNode(bytes, expecting: .version(found.stat.version), records: records, client)
                 } catch let error where error.code == .badVersion || error.code == .noNode {
                     // Another client has published, or the server has removed the empty container, so start again.
                 }
@@ -246,9 +246,9 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     }
 
     private func writeNode(
-        _ bytes: [UInt8], expecting expectation: Expectation, _ client: ZooKeeperClient
+        _ bytes: [UInt8], expecting expectation: Expectation, records: Bool, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
-        if options.historyLimit > 0 { return try await writeWithHistory(bytes, expecting: expectation, client) }
+        if records { return try await writeWithHistory(bytes, expecting: expectation, client) }
         let node = LastingNode(client, at: path, acl: acl)
         return switch expectation {
         case .version(let version): try await node.write(bytes, version: version)

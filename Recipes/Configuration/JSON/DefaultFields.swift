@@ -4,6 +4,7 @@ import ConclaveCore
 struct DefaultFields: Sendable {
     /// The fields of this object. It is empty for a dictionary or an enum, whose keys are never added.
     var own: JSONTree.Members = [:]
+    var hasFixedKeys = false
     /// The defaults for the objects inside this object.
     var nested: [[UInt8]: DefaultFields] = [:]
 
@@ -17,22 +18,15 @@ struct DefaultFields: Sendable {
         return shape.fields(of: tree)
     }
 
-    /// Returns a document in which each missing field has the value that `filler` derives from its default, and its
-    /// tree. A complete document without comments, or one that is not JSON, is returned unchanged.
-    func complete(_ document: [UInt8], parsed: JSONDocument?, with filler: (JSONTree) -> JSONTree) -> (
-        bytes: [UInt8], tree: JSONTree?
-    ) {
-        guard let parsed else { return (document, nil) }
+    /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
+    /// document without comments, or one that is not JSON, is returned unchanged.
+    func complete(_ bytes: [UInt8], parsed: JSONDocument?, with filler: (JSONTree) -> JSONTree) -> [UInt8] {
+        guard let parsed else { return bytes }
         let completed = complete(parsed.tree, with: filler)
-        return (completed == parsed.tree && !parsed.hasComments ? document : completed.bytes, completed)
+        return completed == parsed.tree && !parsed.hasComments ? bytes : completed.bytes
     }
 
-    func complete(_ document: [UInt8], with filler: (JSONTree) -> JSONTree) -> [UInt8] {
-        // The type's decoder reports a document that is not JSON.
-        complete(document, parsed: try? JSONDocument(document), with: filler).bytes
-    }
-
-    fileprivate func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {
+    func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {
         guard case .object(var members) = tree else { return tree }
         for (key, defaults) in nested { members[key] = members[key].map { defaults.complete($0, with: filler) } }
         for (key, value) in own where members[key] == nil { members[key] = filler(value) }

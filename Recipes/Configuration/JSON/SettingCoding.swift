@@ -1,22 +1,22 @@
 import ConclaveCore
 import Synchronization
 
-/// Carries a search for slips through `init(configurationBytes:)`, which takes only bytes and may be the type's own.
-private final class SlipSearch: Sendable {
-    @TaskLocal static var current: SlipSearch?
+/// Carries the defaults and a search for slips through `init(configurationBytes:)`, which takes only bytes.
+private final class SettingRead: Sendable {
+    @TaskLocal static var current: SettingRead?
 
-    /// The stored document, if it has been parsed to add the defaults.
+    /// The stored document, if there are defaults.
     let document: JSONDocument?
-    /// The stored value with the defaults added. The type decodes these bytes.
-    let completed: (bytes: [UInt8], tree: JSONTree?)
+    /// The stored value with the defaults added, for a type that converts its own bytes.
+    let completed: [UInt8]
     let defaults: DefaultFields?
-    /// The result, if the type has used the standard decoder.
+    /// The slips, if the type has used the standard decoder.
     let slips = Mutex<String??>(nil)
 
-    init(in stored: [UInt8], defaults: DefaultFields?) {
+    init(of stored: [UInt8], defaults: DefaultFields?) {
         // The type's decoder reports a document that is not JSON.
         (document, self.defaults) = (defaults == nil ? nil : try? JSONDocument(stored), defaults)
-        completed = defaults?.complete(stored, parsed: document) { $0 } ?? (stored, nil)
+        completed = defaults?.complete(stored, parsed: document) { $0 } ?? stored
     }
 }
 
@@ -25,7 +25,7 @@ extension ValueCoding where Value: Codable & Sendable {
     static var typedJSON: Self { Self(read: decodeTyped, write: json.write) }
 
     @Sendable private static func decodeTyped(_ bytes: [UInt8]) throws -> Value {
-        let search = SlipSearch.current.flatMap { $0.completed.bytes == bytes ? $0 : nil }
+        let search = SettingRead.current.flatMap { $0.completed == bytes ? $0 : nil }
         let document: JSONDocument
         do {
             document = if let parsed = search?.document { parsed } else { try JSONDocument(bytes) }
@@ -33,20 +33,28 @@ extension ValueCoding where Value: Codable & Sendable {
             // `JSONDecoder` also accepts deeper nesting, and malformed values that the type does not read.
             do { return try json.read(bytes) } catch { throw Swift.DecodingError(refusal) }
         }
-        let decoder = TreeDecoder(search?.completed.tree ?? document.tree)
+        let decoder = TreeDecoder(document.tree, defaults: search?.defaults)
         let value = try decoder.value(Value.self)
-        search?.slips.withLock { $0 = SettingSlips(document, readBy: decoder, defaults: search?.defaults).description }
+        search?.slips.withLock { $0 = SettingSlips(document, readBy: decoder).description }
         return value
     }
 }
 
 extension ValueCoding {
+    func value(_ stored: [UInt8]) throws -> Value {
+        try defaults == nil ? read(stored) : value(in: SettingRead(of: stored, defaults: defaults))
+    }
+
+    private func value(in search: SettingRead) throws -> Value {
+        try SettingRead.$current.withValue(search) { try read(search.completed) }
+    }
+
     /// Decodes a value like ``decode(_:in:)``, and describes what its author has typed without effect.
     func decodeWithSlips(_ stored: [UInt8], in place: String) throws -> (value: Value, slips: String?) {
-        let search = SlipSearch(in: stored, defaults: defaults)
+        let search = SettingRead(of: stored, defaults: defaults)
         let value: Value
         do {
-            value = try SlipSearch.$current.withValue(search) { try read(search.completed.bytes) }
+            value = try self.value(in: search)
         } catch let error as Swift.DecodingError {
             // A type's own decoder may not say where its JSON is malformed.
             do throws(JSONDocument.SyntaxError) { if defaults != nil { _ = try JSONDocument(stored) } } catch {

@@ -24,10 +24,10 @@ struct SettingSlips {
     /// Whether the repeated key is a field's name. The key of a dictionary is data, which no warning may quote.
     private var repeatsField = false
 
-    /// Compares a document with what `decoder` has asked for after the defaults were added.
-    init(_ document: JSONDocument, readBy decoder: TreeDecoder, defaults: DefaultFields?) {
+    /// Compares a document with what `decoder` has asked for.
+    init(_ document: JSONDocument, readBy decoder: TreeDecoder) {
         self.document = document
-        visit(document.tree, decoder, defaults)
+        visit(decoder)
     }
 
     /// Compares a document with `known`, the encoding of its value, for a type that uses a decoder of its own.
@@ -77,13 +77,14 @@ struct SettingSlips {
             + (texts.count > namesShown ? " and \(texts.count - namesShown) more" : "")
     }
 
-    private mutating func visit(_ stored: JSONTree, _ decoder: TreeDecoder, _ defaults: DefaultFields?) {
-        for element in decoder.elements { visit(element.tree, element, nil) }
-        guard let members = stored.members else { return }
+    private mutating func visit(_ decoder: TreeDecoder) {
+        for element in decoder.elements { visit(element) }
+        guard let members = decoder.tree.members else { return }
         for (key, member) in decoder.members where member.tree.members != nil || !member.elements.isEmpty {
-            if let value = members[key] { visit(value, member, defaults?.nested[key]) }
+            if members[key] != nil { visit(member) }
         }
         guard decoder.hasFields else { return }
+        let defaults = decoder.defaults
         let missing = decoder.absentKeys + (defaults == nil ? [] : decoder.members.keys.filter { members[$0] == nil })
         compare(members, lacking: missing, defaults, isField: { decoder.members[$0] != nil }) {
             CodingErrorText.text(of: decoder.codingPath)

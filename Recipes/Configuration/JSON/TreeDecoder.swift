@@ -4,11 +4,13 @@ import ConclaveCore
 /// Decodes a type from parsed JSON, and records what the type's decoder asks for.
 ///
 /// Each JSON value that the type reads gets a decoder of its own. Afterwards, these decoders show which keys were
-/// missing or unread (``SettingSlips``). They throw the same cases of `DecodingError` as `JSONDecoder`, but always with
+/// missing or unread (``SettingSlips``). A missing field that the type asks for by name comes from the defaults. The
+/// decoders throw the same cases of `DecodingError` as `JSONDecoder`, but always with
 /// the field and the expected type.
 final class TreeDecoder: Decoder {
     let tree: JSONTree
     let codingPath: [any CodingKey]
+    let defaults: DefaultFields?
     /// The decoders of the members that the type has asked for.
     private(set) var members: [[UInt8]: TreeDecoder] = [:]
     /// The keys that the type has asked for in vain.
@@ -19,7 +21,9 @@ final class TreeDecoder: Decoder {
     fileprivate var access = (isOpened: false, hasFixedKeys: false, listsKeys: false)
     private var expectedType: (any Decodable.Type)?
 
-    init(_ tree: JSONTree, at codingPath: [any CodingKey] = []) { (self.tree, self.codingPath) = (tree, codingPath) }
+    init(_ tree: JSONTree, at codingPath: [any CodingKey] = [], defaults: DefaultFields? = nil) {
+        (self.tree, self.codingPath, self.defaults) = (tree, codingPath, defaults)
+    }
 
     /// Whether the type has read the keys as fields, and not as data like those of a dictionary.
     var hasFields: Bool { access.isOpened && (access.hasFixedKeys || !access.listsKeys) }
@@ -28,8 +32,7 @@ final class TreeDecoder: Decoder {
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
         guard tree.members != nil else { throw mismatch(expectedType ?? Key.self) }
-        // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
-        (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || Key(stringValue: "\u{0}") == nil)
+        (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || Key.isFixed)
         return KeyedDecodingContainer(Members(decoder: self))
     }
 
@@ -67,11 +70,11 @@ final class TreeDecoder: Decoder {
     fileprivate func member(_ key: any CodingKey) -> TreeDecoder? {
         let name = Array(key.stringValue.utf8)
         if let known = members[name] { return known }
-        guard let value = tree.members?[name] else {
+        guard let value = tree.members?[name] ?? defaults?.own[name] else {
             absentKeys.append(name)
             return nil
         }
-        let member = TreeDecoder(value, at: codingPath + [key])
+        let member = TreeDecoder(value, at: codingPath + [key], defaults: defaults?.nested[name])
         members[name] = member
         return member
     }
@@ -80,6 +83,11 @@ final class TreeDecoder: Decoder {
         if index == elements.count { elements.append(TreeDecoder(value, at: codingPath + [PlainKey(intValue: index)])) }
         return elements[index]
     }
+}
+
+extension CodingKey {
+    /// Whether this type accepts only certain names, as a struct's keys do. A dictionary's key type accepts any string.
+    static var isFixed: Bool { Self(stringValue: "\u{0}") == nil }
 }
 
 /// The key of a list's element or of a superclass, named as `JSONDecoder` names it.
@@ -110,7 +118,11 @@ private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
     var codingPath: [any CodingKey] { decoder.codingPath }
     var allKeys: [Key] {
         decoder.access.listsKeys = true
-        return decoder.tree.sortedMembers.compactMap { Key(stringValue: String(decoding: $0.key, as: UTF8.self)) }
+        // A dictionary or an enum sees only the stored keys. A type with fixed keys sees its defaults too, except for a
+        // single one in its own list of keys, which is how an enum looks.
+        let fields = decoder.defaults.flatMap { $0.hasFixedKeys && ($0.own.count > 1 || !Key.isFixed) ? $0 : nil }
+        let tree = fields?.complete(decoder.tree) { $0 } ?? decoder.tree
+        return tree.sortedMembers.compactMap { Key(stringValue: $0.key.keyText) }
     }
 
     func contains(_ key: Key) -> Bool { decoder.member(key) != nil }

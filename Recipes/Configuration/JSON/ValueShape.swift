@@ -10,26 +10,21 @@ final class ValueShape {
     private enum Kind { case other, fields, entries, choice }
 
     private var kind = Kind.other
+    private var hasFixedKeys = false
     private var members: [[UInt8]: ValueShape] = [:]
-    /// The plain names of the value's stored properties, which a hand-written encoder may use with any type of key.
-    private var properties: [String] = []
-    /// Whether a stored property is an enum, to whose encoder the value's own may forward.
-    private var holdsEnum = false
     fileprivate let codingPath: [any CodingKey]
 
     init(at codingPath: [any CodingKey] = []) { self.codingPath = codingPath }
 
     /// Returns the fields of `complete`, which is the encoding of the value that this shape describes.
     func fields(of complete: JSONTree) -> DefaultFields {
-        guard kind != .other, let values = complete.members else { return DefaultFields() }
+        // An enum with a hand-written encoding may use the same keys for different cases.
+        guard kind != .other, let values = complete.members, kind != .choice || values.count == 1 else {
+            return DefaultFields()
+        }
         // The type's own conversions may rename keys, for example to snake case.
         let renamed = Dictionary(members.map { (NearestName.plain($0.key.keyText), $0.value) }) { first, _ in first }
-        let namesProperties = renamed.keys.allSatisfy(properties.contains)
-        let isCase = holdsEnum && !namesProperties && members.count == 1 && members.first?.value.kind != .choice
-        let isStruct = kind == .entries ? namesProperties : kind == .fields && !isCase
-        var fields = DefaultFields(own: isStruct ? values : [:])
-        // An enum with a hand-written encoding may use the same keys for different cases.
-        guard kind != .choice || values.count == 1 else { return fields }
+        var fields = DefaultFields(own: kind == .fields ? values : [:], hasFixedKeys: hasFixedKeys)
         for (key, value) in values where value.members != nil {
             fields.nested[key] = (members[key] ?? renamed[NearestName.plain(key.keyText)])?.fields(of: value)
         }
@@ -40,13 +35,30 @@ final class ValueShape {
         guard !TreeDecoder.isLeaf(type(of: value)) else { return }
         let mirror = Mirror(reflecting: value)
         if mirror.displayStyle == .enum { kind = .choice }
-        if mirror.displayStyle == .struct || mirror.displayStyle == .class {
-            let stored = sequence(first: mirror, next: \.superclassMirror).flatMap(\.children)
-            properties = stored.compactMap { $0.label.map(NearestName.plain) }
-            holdsEnum = stored.contains { Mirror(reflecting: $0.value).displayStyle == .enum }
-        }
+        if mirror.displayStyle == .dictionary, kind == .other { kind = .entries }
         // An encoder may throw without the `userInfo` of the type's own conversion. Its keys until then still count.
         try? value.encode(to: Recorder(shape: self))
+        for property in mirror.children where kind == .fields { kind = kind(ofWrapped: property.value) ?? kind }
+    }
+
+    /// Returns the kind of an enum or a dictionary that has exactly this object's keys. A wrapper can hand its encoder
+    /// to such a value, which the encoder does not see.
+    private func kind(ofWrapped value: Any) -> Kind? {
+        let mirror = Mirror(reflecting: value)
+        switch mirror.displayStyle {
+        case .enum where members.count == 1:
+            let choice = ValueShape(at: codingPath)
+            if let value = value as? any Encodable { choice.record(value) }
+            return choice.members.keys == members.keys ? .choice : nil
+        case .dictionary where !hasFixedKeys:
+            let keys = (value as? [AnyHashable: Any] ?? [:]).keys.map {
+                ($0.base as? any CodingKeyRepresentable)?.codingKey.stringValue ?? "\($0)"
+            }
+            return Set(keys.map { Array($0.utf8) }) == Set(members.keys) ? .entries : nil
+        case .optional, .struct:
+            return mirror.children.count == 1 ? mirror.children.first.flatMap { kind(ofWrapped: $0.value) } : nil
+        default: return nil
+        }
     }
 
     fileprivate func member(_ key: any CodingKey) -> ValueShape {
@@ -56,8 +68,7 @@ final class ValueShape {
     }
 
     fileprivate func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        // The key type of a struct accepts only the names of its fields, and that of a dictionary accepts any string.
-        if kind == .other || kind == .entries { kind = Key(stringValue: "\u{0}") == nil ? .fields : .entries }
+        (kind, hasFixedKeys) = (kind == .other ? .fields : kind, hasFixedKeys || Key.isFixed)
         return KeyedEncodingContainer(KeyedRecorder(shape: self))
     }
 }

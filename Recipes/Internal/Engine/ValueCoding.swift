@@ -14,13 +14,15 @@ struct ValueCoding<Value>: Sendable {
     /// The values of the fields that stored JSON lacks. Only a live setting has them.
     var defaults: DefaultFields?
 
-    func value(_ bytes: [UInt8]) throws -> Value { try read(defaults?.complete(bytes) { $0 } ?? bytes) }
-
     /// Encodes a value. `Codable` leaves out a field that is `nil`, which would then be read as its default, so such a
     /// field is written as `null`.
     func bytes(_ value: Value) throws -> [UInt8] {
         let bytes = try write(value)
-        return defaults?.complete(bytes) { _ in .null } ?? bytes
+        guard let filled = defaults?.complete(bytes, parsed: try? JSONDocument(bytes), with: { _ in .null }),
+            filled != bytes
+        else { return bytes }
+        // A hand-written map or enum has no fields, and its decoder says so by refusing the nulls.
+        return (try? self.value(filled)) == nil && (try? self.value(bytes)) != nil ? bytes : filled
     }
 
     /// Decodes a value. A `DecodingError` keeps its case and its keys, and its description also names `place`.

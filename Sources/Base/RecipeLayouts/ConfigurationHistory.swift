@@ -3,7 +3,7 @@ import ConclaveCore
 /// The rule by which the library, the tool and the console keep the history of a value.
 ///
 /// A history belongs to its value. Its node `history` stores the limit, as in `limit=20`, and has an entry for each
-/// recorded version, which gets the value's ACL. A writer that records a change also records the value that it replaces.
+/// recorded version, which has the value's readers. A writer that records a change also records the value that it replaces.
 package enum ConfigurationHistory {
     /// The most versions that a history keeps. It is also the limit of a history that stores none.
     package static let largestLimit = 10_000
@@ -26,35 +26,33 @@ package enum ConfigurationHistory {
         limit > 1 && (value.version != 0 || value.dataLength > 0) && !entries.contains(VersionName(value.version))
     }
 
-    /// Returns the entries to delete when `new` is added, oldest first.
+    /// Returns the entries to delete when `new` is added, oldest first. Entries with higher versions count as the oldest,
+    /// because they are left from before the value was copied or created again.
     package static func surplus(among entries: [VersionName], adding new: VersionName, limit: Int) -> [VersionName] {
-        let old = entries.filter { $0 != new }.sorted {
-            UInt32(bitPattern: $0.version) < UInt32(bitPattern: $1.version)
-        }
-        return Array(old.dropLast(limit - 1).prefix(deletionLimit))
+        func age(_ entry: VersionName) -> UInt32 { UInt32(bitPattern: new.version &- entry.version) }
+        return Array(
+            entries.filter { $0 != new }.sorted { age($0) > age($1) }.dropLast(limit - 1).prefix(deletionLimit))
     }
 
-    /// Returns why an entry must not be restored, or `nil` if it may be.
-    ///
-    /// ACLs are not inherited, so a client that has lost its access to the value can still replace entries. A
-    /// history that is open to everybody is restored all the same, because earlier releases have made such histories.
-    ///
-    /// - Parameter history: the ACLs of the node `history` and of the entry.
-    package static func objection(toRestoringFrom history: [ACL], into value: [ACL]) -> String? {
-        func writers(_ acl: [ACL]) -> [Identity] { acl.filter { !$0.permissions.isSubset(of: .read) }.map(\.identity) }
-        // The servers show `user:x` instead of `user:hash` to a client that may not administer the node.
-        func hidden(_ identity: Identity) -> Identity {
-            guard identity.scheme == "digest" else { return identity }
-            return Identity(scheme: "digest", id: identity.id.prefix { $0 != ":" } + ":x")
+    /// Returns the ACL of an entry on servers with `conclave.openNodes=refuse`, where everybody may at most read a new node.
+    /// Elsewhere an entry has its value's ACL, because a mirror without a login copies only nodes that are fully open.
+    package static func closedACL(for value: [ACL]) -> [ACL] {
+        value.map { $0.identity == .anyone ? ACL($0.permissions.intersection(.read), for: .anyone) : $0 }
+    }
+
+    /// Returns a warning if the ACLs of a history's nodes name a writer that the value's does not. ACLs are not
+    /// inherited, so that may be a client that has lost its access to the value.
+    package static func warning(aboutWritersIn history: [ACL], of value: [ACL]) -> String? {
+        // The servers hide password hashes from a client that may not administer the node, so only users are compared.
+        func writers(_ acl: [ACL]) -> [String] {
+            acl.filter { !$0.permissions.isSubset(of: .read) }.map(\.identity).map {
+                "\($0.scheme):\($0.scheme == "digest" ? String($0.id.prefix { $0 != ":" }) : $0.id)"
+            }
         }
-        let allowed = Set(writers(value) + writers(value).map(hidden) + [.anyone])
-        let masked = Set(writers(value).filter { $0 == hidden($0) })
-        guard !value.grantsChangesToEverybody,
-            let stranger = writers(history).first(where: { !allowed.contains($0) && !masked.contains(hidden($0)) })
+        let allowed = Set(writers(value))
+        guard !value.grantsChangesToEverybody, let other = writers(history).first(where: { !allowed.contains($0) })
         else { return nil }
-        return
-            "\(stranger.scheme):\(hidden(stranger).id) may change the history but not the value; check the entry, and "
-            + "then give the history the value's ACL with 'conclave acl set --recursive'"
+        return "\(other) may change the history, but the value's ACL does not name it as a writer"
     }
 
     /// Returns whether a node `history` that stores no limit is a history, so that the tool and the console continue it.

@@ -156,7 +156,7 @@ struct ConsoleHandler {
             }
             make = { data throws(HTTPError) in
                 operation == "set"
-                    ? try RecipeWrites.setting(data, at: path, version: version, in: context.server.tree)
+                    ? try RecipeWrites.setting(data, at: path, version: version, in: context.server)
                     : .delete(path: path, version: version)
             }
         }

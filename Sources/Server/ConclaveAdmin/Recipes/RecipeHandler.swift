@@ -42,7 +42,7 @@ struct RecipeHandler {
         case .revoke: return try RecipeWrites.revoking(node)
         case .rollback:
             guard let target = try request.number("to") else { throw HTTPError(400, "the argument 'to' is missing") }
-            return try RecipeWrites.rollingBack(node, to: target)
+            return try RecipeWrites.rollingBack(node, to: target, in: context.server)
         case .retry:
             let place = try place(in: request)
             let usual: ItemLayout = place == .atTheEnd ? .zooKeeper : .curator

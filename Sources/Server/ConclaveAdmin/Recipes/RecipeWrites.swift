@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveReplica
 import ConclaveTree
 import ConclaveWire
 import RecipeLayouts
@@ -40,9 +41,11 @@ enum RecipeWrites {
     ///
     /// The history is detected without ACL checks. If the caller may not add to it, the whole write therefore fails, as
     /// it would for a publisher.
-    static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in tree: DataTree) throws(HTTPError)
+    static func setting(_ data: [UInt8], at path: NodePath, version: Int32, in server: ServerInspector)
+        throws(HTTPError)
         -> ClientRequest
     {
+        let tree = server.tree
         guard let root = RecipeNode(at: path, AuthorizedTreeView(tree, identities: nil)), let stat = root.stat,
             let history = root[ConfigurationChild.history], let folder = history.path,
             let limit = limit(of: history, below: root), version == -1 || version == stat.version
@@ -50,20 +53,27 @@ enum RecipeWrites {
         var entries = history.oldest(history.childCount).compactMap { VersionName(String(bytes: $0.name)) }
         var writes: [ClientRequest] = [.setData(path: path, data: data, version: stat.version)]
         let name = VersionName(stat.version)
-        let hasACL = history.child(name.text.utf8).map { tree.acl(of: $0.index) == tree.acl(of: root.index) }
-        if ConfigurationHistory.lacks(stat, among: hasACL == true ? entries : [], limit: limit) {
+        let closed = ConfigurationHistory.closedACL(for: tree.acl(of: root.index))
+        let acl = server.options.access.openNodes == .refuse ? closed : tree.acl(of: root.index)
+        let isRecorded = history.child(name.text.utf8).map {
+            ConfigurationHistory.closedACL(for: tree.acl(of: $0.index)) == closed
+                && $0.data(limitBytes: HTTPLimits.data.value) == root.data(limitBytes: HTTPLimits.data.value)
+        }
+        if ConfigurationHistory.lacks(stat, among: isRecorded == true ? entries : [], limit: limit) {
             guard stat.dataLength <= HTTPLimits.data.value else {
                 throw HTTPError(413, "the present value is too large for the console to record; use 'conclave config'")
             }
             let entry = folder.appending(name.text.utf8)
-            if hasACL == nil { entries.append(name) } else { writes.append(.delete(path: entry, version: -1)) }
-            writes.append(create(entry, root.data(limitBytes: HTTPLimits.data.value), like: root))
+            if isRecorded == nil { entries.append(name) } else { writes.append(.delete(path: entry, version: -1)) }
+            writes.append(create(entry, root.data(limitBytes: HTTPLimits.data.value), acl: acl))
         }
         let new = VersionName(stat.version &+ 1)
         writes += ConfigurationHistory.surplus(among: entries, adding: new, limit: limit).map {
             .delete(path: folder.appending($0.text.utf8), version: -1)
         }
-        return .multi(writes + [create(folder.appending(new.text.utf8), data, like: root)])
+        let entry = folder.appending(new.text.utf8)
+        if entries.contains(new) { writes.append(.delete(path: entry, version: -1)) }
+        return .multi(writes + [create(entry, data, acl: acl)])
     }
 
     /// Returns the limit of a history, or `nil` if the node is none.
@@ -77,19 +87,16 @@ enum RecipeWrites {
         return ConfigurationHistory.largestLimit
     }
 
-    static func rollingBack(_ root: RecipeNode, to version: Int32) throws(HTTPError) -> ClientRequest {
+    static func rollingBack(_ root: RecipeNode, to version: Int32, in server: ServerInspector) throws(HTTPError)
+        -> ClientRequest
+    {
         guard let path = root.path, let stat = root.stat, let history = root[ConfigurationChild.history],
             let entry = history.child(VersionName(version).text.utf8), let size = entry.stat?.dataLength
         else { throw HTTPError(404, "the history has no version \(version) that you may read") }
-        let tree = root.view.tree
-        let others = tree.acl(of: history.index) + tree.acl(of: entry.index)
-        if let objection = ConfigurationHistory.objection(toRestoringFrom: others, into: tree.acl(of: root.index)) {
-            throw HTTPError(409, objection)
-        }
         guard size <= HTTPLimits.data.value else {
             throw HTTPError(413, "the value is too large for the console; use 'conclave config rollback'")
         }
-        return try setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: tree)
+        return try setting(entry.data(limitBytes: Int(size)), at: path, version: stat.version, in: server)
     }
 
     // MARK: Dead letters
@@ -138,7 +145,9 @@ enum RecipeWrites {
                 let (version, data) = (letter.stat?.version ?? 0, item(in: letter) ?? [])
                 let move: [ClientRequest] = [
                     .delete(path: folder.appending(letter.name), version: version),
-                    create(path.appending(prefix.utf8), layout.data(for: data), like: letter, isSequential: true),
+                    create(
+                        path.appending(prefix.utf8), layout.data(for: data),
+                        acl: letter.view.tree.acl(of: letter.index), isSequential: true),
                 ]
                 return version == 0 ? move : provingUnclaimed(letter, in: folder) + move
             })
@@ -150,16 +159,16 @@ enum RecipeWrites {
         let state = NodePath(utf8: folder.utf8 + QueueMarks.stateSuffix.utf8)
         let claims = QueueStateChild.claims.path(below: state)
         let probe = [state, claims].first { letter.view.tree.find($0) == nil } ?? claims.appending(letter.name)
-        return [create(probe, [], like: letter), .delete(path: probe, version: -1)]
+        return [create(probe, [], acl: letter.view.tree.acl(of: letter.index)), .delete(path: probe, version: -1)]
     }
 
     /// Returns a create request for a node that gets the same ACL as `model`.
     private static func create(
-        _ path: NodePath, _ data: [UInt8], like model: RecipeNode, isSequential: Bool = false
+        _ path: NodePath, _ data: [UInt8], acl: [ACL], isSequential: Bool = false
     ) -> ClientRequest {
         .create(
             CreateRequest(
-                operation: .create, path: path, data: data, acl: model.view.tree.acl(of: model.index),
+                operation: .create, path: path, data: data, acl: acl,
                 flags: isSequential ? 2 : 0, timeToLiveMilliseconds: 0))
     }
 }

@@ -57,6 +57,23 @@ struct ConfigurationHistoryTests {
         }
     }
 
+    @Test("A change to a value that was copied with its history can be undone", arguments: [Int32(0), 9])
+    func copied(firstEntry: Int32) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            try await client.ensurePath(live.path)
+            let path = live.path + "/copy"
+            try await client.create(path, [12])
+            try await client.create(path + "/history", Array("limit=3".utf8))
+            for number in Int32(0)..<3 {
+                try await client.create(RevisionWrite.entry(firstEntry + number, of: path), [10 + UInt8(number)])
+            }
+            let copy = SharedConfiguration<[UInt8]>(client, at: path, options: .init(historyLimit: 3))
+            for byte in UInt8(1)...2 { try await copy.publish([byte]) }
+            #expect(try await copy.history().map(\.value) == [[2], [1], [12]])
+        }
+    }
+
     @Test("A value that is too large to be sent beside its successor is recorded, and can be restored")
     func large() async throws {
         try await Live.run { live in

@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveServer
+import ConclaveSystem
 import RecipeLayouts
 import Recipes
 import TestFixtures
@@ -76,6 +77,92 @@ struct HistoryRuleTests {
         }
     }
 
+    @Test(
+        "Whoever may write a value and read an entry can restore it, and no entry has a reader that its value had not",
+        arguments: UInt64(1)...effort(3, full: 30))
+    func changedPasswords(seed: UInt64) async throws {
+        try await WatchedServer.run { admin in
+            var random = SeededRandom(seed: seed)
+            // The first client is the super user. The others have one or two logins, with a present or a former password.
+            let logins = [
+                ["super:test"], ["anna:0"], ["anna:1"], ["deploy:0"], ["deploy:1"], ["shared:0"],
+                ["deploy:0", "shared:0"],
+                ["anna:0", "deploy:1"], ["anna:0", "anna:1"],
+            ]
+            var clients: [ZooKeeperClient] = []
+            for secrets in logins {
+                let credentials = secrets.map { Credential(scheme: "digest", secret: Array($0.utf8)) }
+                let options = ZooKeeperClient.Options(
+                    sessionTimeout: .seconds(30), credentials: credentials, instruments: .silent)
+                clients.append(try await ZooKeeperClient.connect(to: admin.server.connectString, options: options))
+            }
+            func drawList() -> [ACL] {
+                [("anna", Permissions.all), ("deploy", [.read, .write, .create, .delete])].map { user, permissions in
+                    let id = DigestIdentity.make(credential: Array("\(user):\(random.next() % 2)".utf8))
+                    return ACL(permissions, for: Identity(scheme: "digest", id: id))
+                }
+            }
+            func readers(of path: String) async -> Set<Int> {
+                var readers: Set<Int> = []
+                for index in clients.indices where (try? await clients[index].data(at: path)) != nil {
+                    readers.insert(index)
+                }
+                return readers
+            }
+            func setting(_ index: Int) -> SharedConfiguration<[UInt8]> {
+                SharedConfiguration(clients[index], at: "/c", options: .init(historyLimit: 6))
+            }
+            try await clients[0].create("/c", [0], acl: drawList())
+            var (recorded, restored) = (0, 0)
+            for step in UInt8(1)...30 {
+                if step > 1, random.next() % 4 == 0 {
+                    let list = drawList()
+                    try await clients[0].setACL(of: "/c", to: list)
+                    if random.next() % 2 == 0 { try await clients[0].setACL(of: "/c/history", to: list) }
+                }
+                // Every client that may read this value may write it too.
+                let (allowed, before) = (await readers(of: "/c"), try await clients[0].data(at: "/c").stat.mzxid)
+                let writer = try #require(step == 1 ? 0 : allowed.sorted().randomElement(using: &random))
+                let old = step % 2 == 0 ? try await setting(0).history().randomElement(using: &random) : nil
+                let entry = "/c/history/" + VersionName(old?.version ?? 0).text
+                let mayRestore = await readers(of: entry).contains(writer)
+                let mayRecord = await readers(of: "/c/history").contains(writer)
+                if let old, mayRestore {
+                    #expect(try await setting(writer).rollBack(to: old.version).value == old.value, "step \(step)")
+                    restored += 1
+                } else if step == 1 || mayRecord {
+                    try await setting(writer).publish([step])
+                }
+                for entry in try await setting(0).history() where entry.zxid > before {
+                    let found = await readers(of: "/c/history/" + VersionName(entry.version).text)
+                    #expect(found.isSubset(of: allowed), "step \(step), written by \(logins[writer])")
+                    recorded += 1
+                }
+            }
+            #expect(recorded > 5 && restored > 1)
+            for client in clients { await client.close() }
+        }
+    }
+
+    @Test("With openNodes=refuse, a value that has been open since before can be published with its history")
+    func openValue() async throws {
+        let folder = try TemporaryDirectory(prefix: "conclave-history")
+        defer { folder.remove() }
+        for (byte, rule) in [(UInt8(1), "allow"), (2, "refuse")] {
+            let text = "dataDir=\(folder.path)\nclientPort=\(try UnsharedPort.unused())\nadmin.enableServer=false\n"
+            let server = try await ZooKeeperServer.start(
+                ServerConfiguration.parse(text: text + "conclave.openNodes=\(rule)", file: "zoo.cfg").configuration)
+            let client = try await ZooKeeperClient.connect(
+                to: server.connectString, options: .init(sessionTimeout: .seconds(30), instruments: .silent))
+            let setting = SharedConfiguration<[UInt8]>(client, at: "/c", options: .init(historyLimit: 9), acl: .open)
+            let entry = "/c/history/" + VersionName(try await setting.publish([byte]).version).text
+            #expect(try await client.acl(of: entry).acl == [ACL(byte == 1 ? .all : .read, for: .anyone)])
+            #expect(try await setting.rollBack(to: 0).value == [1])
+            await client.close()
+            await server.stop()
+        }
+    }
+
     @Test("A writer without the admin permission takes no entry away, and its own entries hide no others")
     func narrowWriter() async throws {
         try await WatchedServer.run { admin in
@@ -100,7 +187,7 @@ struct HistoryRuleTests {
     }
 
     @Test(
-        "No entry is restored while a former writer of the value can still replace it",
+        "An entry that a former writer of the value can still replace is restored, and the console warns of that",
         arguments: ["/c/history", "/c/history/0000000000"])
     func formerWriter(forgotten: String) async throws {
         try await WatchedServer.run { admin in
@@ -125,22 +212,9 @@ struct HistoryRuleTests {
             for path in ["/c", "/c/history", "/c/history/0000000000"] where path != forgotten {
                 try await owner.setACL(of: path, to: kept)
             }
-            if forgotten == "/c/history" {
-                try await former.delete("/c/history/0000000000")
-                try await former.create("/c/history/0000000000", [66], acl: kept)
-            } else {
-                try await former.setData(at: forgotten, to: [66])
-            }
-            for client in [owner, service] {
-                let error = await #expect(throws: ZooKeeperError.self) { try await setting(client).rollBack(to: 0) }
-                #expect(error?.code == .noAuth && error?.message.hasPrefix("digest:former:x may change") == true)
-            }
-            #expect(try consoleStatus() == 409)
-            #expect(try await owner.data(at: "/c").bytes == [1])
-
-            try await owner.setData(at: "/c/history/0000000000", to: [0])
-            for path in ["/c/history", "/c/history/0000000000"] {
-                try await owner.setACL(of: path, to: [ACL(.all, for: first), ACL(.all, for: second)])
+            try await until {
+                try admin.ask("/console/recipes?path=/c", as: WatchedServer.anna).text.contains(
+                    "digest:former may change")
             }
             #expect(try consoleStatus() == 200)
             for client in [owner, service] { #expect(try await setting(client).rollBack(to: 0).value == [0]) }

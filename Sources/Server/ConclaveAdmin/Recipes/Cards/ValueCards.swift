@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveTree
 import RecipeLayouts
 
 /// Builds the console's cards for recipes that store a value: configurations, counters and id generators.
@@ -15,6 +16,12 @@ enum ValueCards {
         content.facts(["Value": .data(of: root), "Written": .time(stat.mtime)])
         if let history, history.stat != nil, !history.lists(VersionName(stat.version).text.utf8) {
             content.say("It is not in the history yet. The next recorded change adds it.", .wait)
+        }
+        let lists = ([history].compactMap { $0 } + card.shown.map(\.0)).flatMap { root.view.tree.acl(of: $0.index) }
+        if mayPublish,
+            let text = ConfigurationHistory.warning(aboutWritersIn: lists, of: root.view.tree.acl(of: root.index))
+        {
+            content.say(text + ". Compare an entry before you roll back to it.", .wait)
         }
         let revisions = card.shown.map { node, entry -> [RecipeCell] in
             let version = VersionName(String(bytes: node.name))?.version

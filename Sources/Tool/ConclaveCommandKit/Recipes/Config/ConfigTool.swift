@@ -107,7 +107,11 @@ package enum ConfigTool: ToolCommand {
                 report(
                     try await arguments.has(merge) ? writer.merge(new) : writer.replace(with: new), arguments, context)
             case "history":
-                for revision in try await value.history(limit: shown ?? 100) { list(revision, arguments, context) }
+                let revisions = try await value.history(limit: shown ?? 100)
+                for (index, revision) in revisions.enumerated() {
+                    list(revision, isLate: index > 0 && revisions[index - 1].zxid == revision.zxid, arguments, context)
+                }
+                await value.warningAboutOtherWriters(of: revisions.map(\.version)).map(writer.warn)
             case "rollback":
                 report(try await writer.rollBack(to: version), arguments, context)
             default: try await answers(value, arguments, context)
@@ -157,11 +161,13 @@ package enum ConfigTool: ToolCommand {
         }
     }
 
+    /// - Parameter isLate: whether the revision was recorded only when it was replaced, so that its time is unknown.
     private static func list(
-        _ revision: ConfigurationRevision<[UInt8]>, _ arguments: Arguments, _ context: ToolContext
+        _ revision: ConfigurationRevision<[UInt8]>, isLate: Bool, _ arguments: Arguments, _ context: ToolContext
     ) {
         guard !arguments.has(json) else { return show(revision, arguments, context) }
-        let head = "version \(revision.version), \(DateText.precise(revision.writtenMilliseconds)): "
+        let time = (isLate ? "before " : "") + DateText.precise(revision.writtenMilliseconds)
+        let head = "version \(revision.version), \(time): "
         context.console.line(head + DataText.text(revision.value, forTerminal: context.console.isTerminal))
     }
 

@@ -46,7 +46,7 @@ package struct SettingEdit {
         }
         note("drops", replaced, ", because it replaces their object")
         // Subscribers cannot notice a wrong name, because the real field is still there.
-        note("adds", Self.keys(of: merged, missingIn: stored.tree), "; readers ignore a key that they do not know")
+        note("adds", Self.keys(of: merged, missingIn: stored.tree), "")
     }
 
     private mutating func noteRepetition(in document: JSONDocument, _ subject: String = "VALUE") {

@@ -325,7 +325,7 @@ struct TypedSettingTests {
         let complete = Array(#"{"inner":{"named":1,"pool":{"idle":30,"size":4}}}"#.utf8)
         let fields = try #require(JSONTree(complete).flatMap { DefaultFields.of(Outer(), encodedAs: $0) })
         for stored in ["{}", #"{"inner":{"pool":{"size":4}}}"#] {
-            #expect(fields.complete(Array(stored.utf8)) { $0 } == complete)
+            #expect(JSONTree(Array(stored.utf8)).map { tree in fields.complete(tree) { $0 } }?.bytes == complete)
         }
     }
 

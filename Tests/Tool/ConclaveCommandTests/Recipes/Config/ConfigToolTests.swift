@@ -49,6 +49,31 @@ struct ConfigToolTests {
         }
     }
 
+    @Test("`config history` and `config rollback` warn of a writer that only the history names, and go on")
+    func otherWriter() async throws {
+        try await withServer { server in
+            let (tool, login) = (ToolFixture(server: server.connectString), ["--auth", "digest:anna:secret"])
+            let anna = "digest:\(DigestIdentity.make(credential: Array("anna:secret".utf8))):cdrwa"
+            _ = await tool.run(["config", "set", "/c", "a", "--default-acl", anna + ",ip:10.0.0.1:cdrwa"] + login)
+            _ = await tool.run(["config", "set", "/c", "b", "--history", "3"] + login)
+            #expect(await tool.run(["config", "history", "/c"] + login).errors == "")
+            _ = await tool.run(["acl", "set", "/c", anna] + login)
+            let warning = "ip:10.0.0.1 may change the history"
+            #expect(await tool.run(["config", "history", "/c"] + login).errors.contains(warning))
+            // The library's warnings reach the standard error only in a process of the tool.
+            let rollback = try ChildProcess(
+                [
+                    "/bin/sh", "-c", #""$0" config rollback /c 0 --auth digest:anna:secret 2>&1 | grep -q "$1""#,
+                    ToolFixture.executable, warning,
+                ],
+                environment: ["CONCLAVE_SERVER": server.connectString])
+            #expect(await rollback.wait() == .exited(code: 0))
+            // The first value was recorded only when the second replaced it, so its own time is unknown.
+            let lines = await tool.run(["config", "history", "/c"] + login).output.split(separator: "\n")
+            #expect(lines.map { $0.contains(", before ") } == [false, false, true])
+        }
+    }
+
     @Test("`acl set` says that a value's history keeps its ACL")
     func historyKeepsACL() async throws {
         try await withServer { server in
@@ -168,7 +193,7 @@ struct ConfigToolTests {
             #expect(await tool.run("config", "set", "/c", "{}", "--merge", "--expect", "2").status == 1)
             let result = await tool.run(
                 "config", "set", "/c", #"{"pool":{"a":null},"Pool":[]}"#, "--merge", "--expect", "3")
-            #expect(result.output == "version 4\n" && result.errors.contains(#"adds "Pool";"#))
+            #expect(result.output == "version 4\n" && result.errors.contains(#"adds "Pool"\#n"#))
             #expect(await tool.run("config", "get", "/c").output == #"{"Pool":[],"pool":{"b":1.50,"c":1.50,"d":1.50}}"#)
         }
     }
@@ -178,7 +203,7 @@ struct ConfigToolTests {
         let stored = Array(#"{"paymentsEnabled":true,"mode":{"on":{}}}"#.utf8)
         let patch = Array(#"{"enablePayments":false,"mode":{"off":{}},"paymentsEnabled":false,"gone":null}"#.utf8)
         let warnings = try SettingEdit(merging: patch, into: stored, at: "/c").warnings
-        #expect(warnings.count == 1 && warnings[0].contains(#"adds "enablePayments", "mode.off";"#))
+        #expect(warnings.count == 1 && warnings[0].hasSuffix(#"adds "enablePayments", "mode.off""#))
     }
 
     @Test("`config set` keeps a history's stored limit, and records the value that it replaces")

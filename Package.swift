@@ -386,6 +386,9 @@ let package = Package(
             name: "first-service", dependencies: ["Recipes"], path: "Tests/Interop/services/FirstService",
             swiftSettings: strict),
         .executableTarget(
+            name: "named-replica", dependencies: ["Recipes"], path: "Tests/Interop/services/NamedReplica",
+            swiftSettings: strict),
+        .executableTarget(
             name: "embedded-replica", dependencies: ["RecipesEmbedded"], path: "Tests/Interop/services/EmbeddedReplica",
             swiftSettings: strict),
         .executableTarget(name: "type-sizes", path: "Tests/Rules/TypeSizes", swiftSettings: strict),

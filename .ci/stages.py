@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
                 ".ci/{api_interfaces.py,outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
-               "endings,kept_connections,old_followers,reconnections,"
+               "endings,kept_connections,old_followers,reconnections,setting_trials,"
                "fencing,histories,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*,goals,relay,traits}.py "
                "Tests/Interop/interop/{deployments,embedded,load,production,recovery,stability,takeovers}")
@@ -24,7 +24,7 @@ SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
 RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"
-                    "recipe-load,SweepTests")
+                    "named-replica,recipe-load,SweepTests")
 VIRTUAL_TESTS = "--filter '^(RecipesTests|RecipeCallTests|ConclaveClientTests)'"
 SWIFT_BUILD = ("CONCLAVE_WHOLE_MODULE_TESTS=0 .ci/fast-malloc "
                "swift {} --build-system swiftbuild --scratch-path .build/swift-build")
@@ -46,6 +46,7 @@ SWEEPS = {
     "--specification --profile slow-disks": 500,
     "--recipes --profile faults": 100,
     "--recipes subtreeMirror --profile faults": 20,
+    "--recipes settingTrials --profile faults": 20,
     "--services": 125,
     "--recovery": 240,
     "--embedded": 50,

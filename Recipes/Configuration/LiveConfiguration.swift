@@ -41,9 +41,37 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - options: history, backup file and validation. If the node is missing, the backup file is renamed to
     ///     end in `.deleted`.
     ///   - acl: the access control list of the nodes that publishing creates.
-    public init(
+    public convenience init(
         _ client: any SessionSource, at path: String, default fallback: Value,
         options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
+    ) {
+        self.init(client, at: path, default: fallback, name: nil, options: options, acl: acl)
+    }
+
+    /// Starts following a node as a named replica, which answers each revision and can take part in a trial.
+    ///
+    /// The answers are those of ``SharedConfiguration/follow(as:_:)``. If one cannot be stored, the setting warns and
+    /// keeps following. During a trial on this replica, ``value`` is the candidate, and ``revision`` the stored revision.
+    ///
+    /// - Parameters:
+    ///   - client: the session that reads and publishes.
+    ///   - path: the node; it need not exist.
+    ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
+    ///   - name: a unique name without slashes, such as the host's. A later replica with the same name takes it over.
+    ///   - options: history, backup file and validation.
+    ///   - acl: the access control list of the nodes that answering and publishing create. A trial's publisher must be
+    ///     allowed to read them.
+    /// - Cost: five requests more for each revision than without a name, and one more every 30 s.
+    public convenience init(
+        _ client: any SessionSource, at path: String, default fallback: Value, as name: String,
+        options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
+    ) {
+        self.init(client, at: path, default: fallback, name: name, options: options, acl: acl)
+    }
+
+    private init(
+        _ client: any SessionSource, at path: String, default fallback: Value, name: String?,
+        options: ConfigurationOptions<Value>, acl: [ACL]
     ) {
         var coding = ValueCoding<Value>.configuration
         do {
@@ -58,19 +86,21 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
         let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
         self.follower = follower
         storage = follower.value
-        task = Task.detached(executorPreference: client.runtime.executor) { await follower.run() }
+        task = Task.detached(executorPreference: client.runtime.executor) {
+            if let name { await follower.run(as: name) } else { await follower.run() }
+        }
     }
 
     deinit { task.cancel() }
 
-    /// The newest valid value, or the default.
+    /// The newest valid value, or the default. A named setting has the candidate while it serves a trial.
     @inlinable
     public var value: Value { storage.current }
 
     /// The revision that ``value`` comes from, or `nil` while it is the default.
     ///
     /// ``ConfigurationRevision/isFromBackup`` tells a revision in the backup file from one that a server has sent.
-    public var revision: ConfigurationRevision<Value>? { follower.revision.withLock { $0 } }
+    public var revision: ConfigurationRevision<Value>? { follower.revision }
 
     /// How up to date ``value`` is.
     public var status: CacheStatus { follower.progress.status }
@@ -92,7 +122,8 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// ``value`` changes when the server's notification arrives, which may be just after this call has returned.
     @discardableResult
     public func update(_ change: @Sendable (inout Value) throws -> Void) async throws -> ConfigurationRevision<Value> {
-        try await shared.update(ifEmptied: value) { [fallback = follower.fallback] stored in
+        let fallback = follower.fallback
+        return try await shared.update(ifEmptied: revision?.value ?? fallback) { stored in
             var value = stored ?? fallback
             try change(&value)
             return value

@@ -6,12 +6,18 @@ import Synchronization
 ///
 /// The loop's task holds this object and not the setting, so that releasing the setting can cancel the task.
 final class LiveFollower<Value: ConfigurationValue>: Sendable {
+    /// The newest data in the node, and why it is not in use if it is invalid.
+    struct Stored {
+        let stat: Stat
+        let refusal: String?
+    }
+
     let fallback: Value
     let value: LiveValue<Value>
-    let revision: Mutex<ConfigurationRevision<Value>?>
     /// Repeats the cache's status once the changes before it have been decoded. It holds no nodes.
     let progress: CacheCore
 
+    private let state: Mutex<(revision: ConfigurationRevision<Value>?, stored: Stored?)>
     private let shared: SharedConfiguration<Value>
     private let backup: ConfigurationBackup?
     /// Whether this process has seen data in the node. If it has not, a missing node may be a mistake in the path.
@@ -24,11 +30,30 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
         backup = backupFile.map { ConfigurationBackup(file: $0, of: shared.path, shared.sessions) }
         let saved = backup.flatMap(shared.revision(in:))
         value = LiveValue(saved?.value ?? fallback)
-        revision = Mutex(saved)
+        state = Mutex((saved, nil))
+    }
+
+    var revision: ConfigurationRevision<Value>? { state.withLock { $0.revision } }
+    /// What the node holds; `nil` if it has no value, or has not been read yet.
+    var stored: Stored? { state.withLock { $0.stored } }
+
+    /// Follows the node like ``run(onChange:)``, and answers under a name beside that.
+    func run(as name: String) async {
+        let (changes, signal) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        await withDiscardingTaskGroup { group in
+            group.addTask { await NamedReplica(name, self, self.shared).run(changes) }
+            group.addTask { [runtime = shared.sessions.runtime] in
+                // No event tells a replica that its name is free again, or that it has been granted a permission.
+                while (try? await runtime.sleep(for: .seconds(30))) != nil { signal.yield() }
+            }
+            await run { signal.yield() }
+            group.cancelAll()
+        }
+        endTrial()
     }
 
     /// Follows the node until the task is cancelled or the cache ends.
-    func run() async {
+    func run(onChange: () -> Void = {}) async {
         let cache = NodeCache(shared.sessions, at: shared.path, onRefusal: { [progress] in progress.failWaiters($0) })
         var failure: ZooKeeperError?
         var last: Stat?
@@ -46,6 +71,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
                     if status == .current, last == nil { returnToDefault() }
                     progress.apply([change])
                 }
+                onChange()
             }
         } catch {
             // The cache has reported the error, and `ready` throws it.
@@ -63,11 +89,12 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
         do {
             let new = try shared.revision(of: node.bytes, stat: node.stat)
             backup?.save(.init(new, bytes: node.bytes))
-            adopt(new)
+            adopt(new, Stored(stat: node.stat, refusal: nil))
         } catch {
             // A replica that noticed the deletion has returned to the default, and all replicas should agree.
             if isRecreated { returnToDefault() }
-            let kept = revision.withLock { $0 }.map { "version \($0.version)" } ?? "the default"
+            adopt(revision, Stored(stat: node.stat, refusal: error.descriptionForEvents))
+            let kept = revision.map { "version \($0.version)" } ?? "the default"
             shared.report(error, "version \(node.stat.version) is ignored, and \(kept) stays in use")
         }
     }
@@ -75,16 +102,24 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
     private func returnToDefault() {
         backup?.setAside(warns: !hasSeenData.load(ordering: .relaxed))
         // If the revision came from the backup file, setting the file aside gives the warning.
-        if let old = revision.withLock({ $0 }), hasSeenData.load(ordering: .relaxed) {
+        if let old = revision, hasSeenData.load(ordering: .relaxed) {
             shared.report(InvalidConfiguration("the node was deleted"), "the default replaces version \(old.version)")
         }
-        adopt(nil)
+        adopt(nil, nil)
     }
 
-    private func adopt(_ new: ConfigurationRevision<Value>?) {
-        revision.withLock { revision in
-            revision = new
+    /// Uses a revision, or else the default. That also ends a trial.
+    private func adopt(_ new: ConfigurationRevision<Value>?, _ stored: Stored?) {
+        state.withLock { state in
+            state = (new, stored)
             value.replace(with: new?.value ?? fallback)
         }
     }
+
+    /// Uses a candidate, unless the node has changed since the write that began the trial.
+    func beginTrial(of candidate: Value, in zxid: Zxid) {
+        state.withLock { if $0.stored?.stat.mzxid == zxid { value.replace(with: candidate) } }
+    }
+
+    func endTrial() { state.withLock { value.replace(with: $0.revision?.value ?? fallback) } }
 }

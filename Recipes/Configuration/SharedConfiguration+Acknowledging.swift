@@ -9,7 +9,7 @@ import RecipeLayouts
 /// // every subscriber
 /// try await limits.follow(as: "host-7") { revision in try apply(revision.value) }
 ///
-/// // the publisher: three canaries first
+/// // the publisher
 /// let before = try await limits.current()
 /// let new = try await limits.publish(Limits(rate: 100))
 /// let answers = try await limits.answers(to: new, from: 3, timeout: .seconds(30))
@@ -133,13 +133,13 @@ extension SharedConfiguration {
         try await store(answer)
     }
 
-    private func check(_ subscriber: String) throws(ZooKeeperError) {
+    func check(_ subscriber: String) throws(ZooKeeperError) {
         guard NodeName(subscriber).isPossible else {
             throw ZooKeeperError(.badArguments, path: path, message: "a subscriber's name must not contain a slash")
         }
     }
 
-    private func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
+    func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
         let node = NodePath.text(of: answer.subscriber, below: appliedPath)
         try await Attempt.run(sessions, at: node, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             _ = try await attempt.claim(answer.bytes) { .laterWins($0) }

@@ -18,7 +18,7 @@ import Synchronization
 ///   slow subscriber misses are skipped and counted.
 /// - **Layout**: the value is the node's data; its version is the revision. Where a history is kept, `<path>/history`
 ///   has a node for each revision, named after its version in ten digits; `<path>/applied` has one for each subscriber
-///   that acknowledges. If the value's node has had children, it also gets the child `_pin`, which keeps the servers
+///   that acknowledges. A trial uses `<path>/_replicas` and `<path>/_trial`. If the value's node has had children, it also gets the child `_pin`, which keeps the servers
 ///   from deleting it as an empty container.
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
 /// - **Session loss**: update sequences throw `sessionExpired`, or continue on the next session of an `EnsembleClient`.
@@ -40,7 +40,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     let path: String
     let acl: [ACL]
     let options: ConfigurationOptions<Value>
-    private let coding: ValueCoding<Value>
+    let coding: ValueCoding<Value>
     /// The zxid of the last revision whose slips were reported, so that further reads of it stay silent.
     private let lastWarned = Atomic<Int64>(-1)
     var client: ZooKeeperClient { sessions.session }

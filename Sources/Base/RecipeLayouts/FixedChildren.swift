@@ -21,7 +21,11 @@ extension FixedChildren {
 
 package enum AgreementChild: String, FixedChildren { case changes, inboxes, participants }
 package enum CommandChannelChild: String, FixedChildren { case commands, clients, online }
-package enum ConfigurationChild: String, FixedChildren { case history, applied }
+package enum ConfigurationChild: String, FixedChildren {
+    case history, applied
+    /// The underscores keep these apart from the settings that an application stores below another setting.
+    case trial = "_trial", replicas = "_replicas"
+}
 package enum OnceChild: String, FixedChildren { case runners, done }
 package enum PartitionerChild: String, FixedChildren { case members, assigner, assignment, shares }
 package enum ScheduleChild: String, FixedChildren { case state, control, schedulers }

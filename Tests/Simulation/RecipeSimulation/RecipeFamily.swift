@@ -48,9 +48,11 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
     case once
     /// What `conclave mirror` runs.
     case subtreeMirror
+    /// Named live settings, and trials of new values on one of them.
+    case settingTrials
 
     /// The recipes that `simulate --recipes` chooses from. Adding one would change the run of every seed.
-    package static let mixed = allCases.filter { $0 != .subtreeMirror }
+    package static let mixed = allCases.filter { $0 != .subtreeMirror && $0 != .settingTrials }
 
     /// The recipes that `simulate --services` chooses from.
     package static let ofServices: [RecipeFamily] = [
@@ -70,7 +72,8 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         case .firstCome, .semaphore, .workerSlots, .counter, .group, .queue, .boundedQueue, .doubleBarrier,
             .countBarrier, .gate, .latch, .configuration, .configurationSet, .mirror, .commands,
             .services, .partition, .schedule, .agreement, .priorityQueue, .delayQueue, .ids, .idBlocks, .semaphoreLimit,
-            .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once, .subtreeMirror:
+            .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once, .subtreeMirror,
+            .settingTrials:
             false
         }
     }
@@ -84,7 +87,7 @@ package enum RecipeFamily: String, CaseIterable, Sendable {
         case .counter, .group, .doubleBarrier, .countBarrier, .gate, .latch, .configuration, .configurationSet, .mirror,
             .commands, .services, .partition, .schedule, .agreement, .priorityQueue, .delayQueue, .ids, .idBlocks,
             .semaphoreLimit, .changingLock, .heartbeats, .progress, .breakingBarrier, .breakingDoubleBarrier, .once,
-            .subtreeMirror:
+            .subtreeMirror, .settingTrials:
             false
         }
     }
@@ -183,7 +186,7 @@ extension Scenario {
             // These recipes leave their nodes in place: a gate stays closed, a latch stays open, and values and trees
             // remain.
             case .counter, .gate, .latch, .configuration, .configurationSet, .mirror, .commands, .services, .partition,
-                .agreement, .ids, .idBlocks, .semaphoreLimit, .progress, .subtreeMirror:
+                .agreement, .ids, .idBlocks, .semaphoreLimit, .progress, .subtreeMirror, .settingTrials:
                 []
             }
         }

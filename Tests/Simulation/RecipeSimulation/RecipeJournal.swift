@@ -167,6 +167,7 @@ package struct RecipeJournal: Sendable {
     var ids: [DrawnID] = []
     var scopes: [EndedScope] = []
     var rankedTakes: [RankedTake] = []
+    var candidateUses: [CandidateUse] = []
     var suspicions: [Suspicion] = []
     var connected = ConnectedTime()
     var work: [BoardWork] = []

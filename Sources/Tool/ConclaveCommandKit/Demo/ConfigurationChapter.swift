@@ -3,7 +3,8 @@ import ConclaveCore
 import Recipes
 import Synchronization
 
-/// Demonstrates shared configuration. A value is published repeatedly, and subscribers receive the updates.
+/// Demonstrates shared configuration. A value is published repeatedly, and subscribers receive the updates. A trial
+/// then stops a bad value.
 struct ConfigurationChapter: Sendable {
     private struct Limits: Codable, ConfigurationValue, Equatable {
         var requestsPerSecond: Int
@@ -62,13 +63,37 @@ struct ConfigurationChapter: Sendable {
                     "config",
                     "limit \(round * 100)/s published, all \(subscribers) have it "
                         + "\(DurationText.format(ContinuousClock.now - begin)) later")
-                try await Task.sleep(for: .milliseconds(80))
+                try await Task.sleep(for: .milliseconds(70))
             }
             group.cancelAll()
             while await group.nextResult() != nil {}
         }
         check(observer.seen, delays, story)
+        try await tryBadValue(publisher, world, story)
         await world.closeClients()
+    }
+
+    /// Tries a rate of zero, which the publisher accepts and the service's validation does not.
+    private static func tryBadValue(_ publisher: SharedConfiguration<Limits>, _ world: DemoWorld, _ story: Story)
+        async throws
+    {
+        let options = ConfigurationOptions<Limits>(validation: {
+            if $0.requestsPerSecond <= 0 { throw InvalidConfiguration("the rate must be positive") }
+        })
+        let replica = LiveConfiguration(
+            try await world.connect(), at: path, default: Limits(requestsPerSecond: 1), as: "web-1", options: options)
+        if let current = try await publisher.current() { _ = try await publisher.answers(to: current, from: 1) }
+        var isStopped = false
+        do {
+            try await publisher.publish(Limits(requestsPerSecond: 0), afterTrialOf: .seconds(1))
+        } catch let refusal as InvalidConfiguration {
+            story.tell("config", "limit 0/s is tried on one replica first, and \(refusal)")
+            isStopped = true
+        }
+        let stored = try await publisher.current()?.value.requestsPerSecond
+        story.check(
+            "a trial on one replica has kept a bad value from all others", isStopped && stored == revisions * 100)
+        await replica.close()
     }
 
     /// Waits until every subscriber has received the value `rate`.

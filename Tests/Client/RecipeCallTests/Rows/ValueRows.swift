@@ -82,6 +82,11 @@ private func addConfigurations(to table: Table) {
         try await $0.rollBack(to: Int32(version($1.peer)))
     }
 
+    table.add(
+        Row(
+            name: "SharedConfiguration.publish(_:afterTrialOf:on:expecting:onStart:)",
+            exemption: "fails at any lost connection by design, which SettingTrialTests checks"))
+
     let revision: @Sendable (Stage) async throws -> ConfigurationRevision<String> = {
         try await required(plain($0.peer).current())
     }

@@ -20,7 +20,7 @@ extension RecipeClient {
             NoHerd.self,
             Revisions.self, Versions.self, Caches.self, Commands.self, Registrations.self, Assignments.self,
             DueTimes.self, AllOrNobody.self, QueueRanks.self, Breakages.self, Silences.self, BoardReports.self,
-            DoneOnce.self, MirrorCopies.self, NoLitter.self,
+            DoneOnce.self, MirrorCopies.self, OneCandidate.self, NoLitter.self,
         ]
     }
 

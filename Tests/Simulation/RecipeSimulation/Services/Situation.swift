@@ -32,7 +32,7 @@ enum Situation: Sendable {
         case .commands: [.aged]
         case .changingLock, .heartbeats, .progress, .delayQueue, .doubleBarrier, .breakingBarrier,
             .breakingDoubleBarrier, .group, .countBarrier, .configurationSet, .mirror, .services,
-            .partition, .schedule, .agreement, .once, .subtreeMirror:
+            .partition, .schedule, .agreement, .once, .subtreeMirror, .settingTrials:
             [.alone]
         }
     }

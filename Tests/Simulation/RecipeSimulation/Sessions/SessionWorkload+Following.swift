@@ -30,6 +30,7 @@ extension SessionWorkload {
                             seenAt: program.lastAnswer))
                 }
             case .subtreeMirror: await MirrorWorkload(play: self, place: place).run()
+            case .settingTrials: await TrialWorkload(play: self, place: place).serve()
             case .commands: await carryOut(place)
             case .services: await register(place)
             case .partition: await share(place)

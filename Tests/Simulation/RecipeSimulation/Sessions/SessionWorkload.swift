@@ -168,6 +168,7 @@ struct SessionWorkload: Sendable {
         case .schedule: await operateSchedule(place)
         case .agreement: await propose(place)
         case .subtreeMirror: await MirrorWorkload(play: self, place: place).change()
+        case .settingTrials: await TrialWorkload(play: self, place: place).publish()
         case .once: await OnceWorkload(play: self, place: place).run()
         }
     }

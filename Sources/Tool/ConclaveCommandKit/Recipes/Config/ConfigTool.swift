@@ -14,6 +14,10 @@ package enum ConfigTool: ToolCommand {
         for: ["set rollback": "write only if this is the current version; 'none' requires that no value exists"])
     static let merge = OptionSpecification(
         "--merge", for: ["set": "change only the given JSON fields; null removes a field (RFC 7386)"])
+    static let trial = OptionSpecification(
+        "--try", value: "TIME", for: ["set": "publish only after one replica has used the value for this long"])
+    static let replica = OptionSpecification(
+        "--replica", value: "NAME", for: ["set": "the replica that --try uses (default: a random one)"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
         for: ["watch": "exit after this many values", "history": "print at most this many (default: 100)"])
@@ -44,7 +48,7 @@ package enum ConfigTool: ToolCommand {
         ],
         examples: """
             conclave config set /config/limits '{"rate": 100, "burst": 10}' --history 20
-            conclave config set /config/limits '{"rate": 200}' --merge
+            conclave config set /config/limits '{"rate": 200}' --merge --try 30s
             conclave config watch /config/nginx --output /etc/nginx/conf.d/shop.conf -- nginx -s reload
             """,
         details: """
@@ -53,13 +57,17 @@ package enum ConfigTool: ToolCommand {
             last limit that was given. The set action warns about broken JSON, and names the keys that it drops or, \
             with --merge, adds.
 
+            --try needs a stored value, and a service whose LiveConfiguration has a name. Nothing is published if the \
+            replica refuses the value or stops, if another client changes the value, or if you press Ctrl-C.
+
             COMMAND runs at startup and after each change, once the --output file has been written. Runs never \
             overlap, and each lasts until all its child processes except daemons have exited. COMMAND receives the \
             value on standard input and its version in CONCLAVE_VERSION. Values of up to about 100 KB are also in \
             CONCLAVE_VALUE_BASE64, and in CONCLAVE_VALUE if they are text. If COMMAND fails, watch reports the failure \
             and continues with the next value.
             """,
-        options: [json, latest, merge, expect, count, history, output, timeLimit, grace] + ConnectionOptions.all,
+        options: [json, latest, merge, trial, replica, expect, count, history, output, timeLimit, grace]
+            + ConnectionOptions.all,
         rejectsUnusedOptions: true,
         statuses: ConnectionOptions.statuses)
 
@@ -73,6 +81,7 @@ package enum ConfigTool: ToolCommand {
         let expectation = try expectation(arguments)
         let shown = try arguments.integer(count, in: 1...Int.max)
         let receiver = try ValueReceiver(arguments, context)
+        let trial = try SettingTrial(arguments, context.console)
         let new = action == "set" ? try await arguments.value(at: 2) : []
         if action == "set", new.isEmpty, arguments.positional.count == 2, !arguments.has(merge) {
             context.console.errorLine(
@@ -89,7 +98,9 @@ package enum ConfigTool: ToolCommand {
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
             let value = Value(client, at: path)
-            let writer = SettingWriter(client: client, path: path, historyLimit: kept, expectation: expectation) {
+            let writer = SettingWriter(
+                client: client, path: path, historyLimit: kept, expectation: expectation, trial: trial
+            ) {
                 context.console.errorLine("\(Tool.name) config: warning: \($0)")
             }
             switch action {

@@ -13,15 +13,17 @@ struct SettingWriter {
     /// The number that `--history` has given, if any.
     let historyLimit: Int?
     let expectation: Value.Expectation
+    let trial: SettingTrial?
     let warn: (String) -> Void
 
     func replace(with bytes: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
         let old = try await readIfAllowed()
         for warning in SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
-        return try await write { try await $0.publish(bytes, expecting: expectation) }
+        return try await publish(bytes, expecting: expectation)
     }
 
-    /// Applies a merge patch to the stored value, and starts again if another client writes in between.
+    /// Applies a merge patch to the stored value, and starts again if another client writes in between. A trial
+    /// fails instead, because its replica has not tried the new result.
     func merge(_ patch: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
         var said: Set<String> = []
         while true {
@@ -35,9 +37,10 @@ struct SettingWriter {
             let edit = try SettingEdit(merging: patch, into: old?.bytes ?? [], at: path)
             for warning in edit.warnings where said.insert(warning).inserted { warn(warning) }
             do {
-                return try await write { try await $0.publish(edit.bytes, expecting: found) }
+                return try await publish(edit.bytes, expecting: found)
             } catch let error as ZooKeeperError
-                where error.path == path && (old == nil ? [.nodeExists] : [.badVersion, .noNode]).contains(error.code)
+                where trial == nil && error.path == path
+                && (old == nil ? [.nodeExists] : [.badVersion, .noNode]).contains(error.code)
             {
                 // Another writer has succeeded, so retrying cannot livelock.
             }
@@ -46,6 +49,15 @@ struct SettingWriter {
 
     func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
         try await write(isHistoryCertain: true) { try await $0.rollBack(to: version, expecting: expectation) }
+    }
+
+    private func publish(_ bytes: [UInt8], expecting expectation: Value.Expectation) async throws
+        -> ConfigurationRevision<[UInt8]>
+    {
+        guard let trial else { return try await write { try await $0.publish(bytes, expecting: expectation) } }
+        return try await trial.run(bytes, of: Value(client, at: path), expecting: expectation) { state in
+            try await write { try await $0.publish(bytes, expecting: state) }
+        }
     }
 
     private func write(

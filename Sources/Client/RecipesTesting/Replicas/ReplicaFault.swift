@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 
 extension TestEnsemble {
@@ -31,10 +32,12 @@ extension TestEnsemble {
         public let label: String?
         /// The file and the line of the pause point.
         public let place: String
+        let recipe: RecipeStep?
 
-        /// The kind, the replica and the pause point on one line.
+        /// The kind, the replica, the pause point and its recipe on one line.
         public var description: String {
             "\(kind) of replica \(replica) at " + (label.map { "\"\($0.visible())\", " } ?? "") + place
+                + (recipe.map { ", inside " + $0.subject } ?? "")
         }
     }
 
@@ -42,7 +45,7 @@ extension TestEnsemble {
     public struct RunFailure: Error, CustomStringConvertible {
         /// What went wrong, in words.
         public let message: String
-        /// The number of the replica that has thrown or has not stopped, or `nil` if pause points were lacking.
+        /// The number of the replica that has thrown, failed a check or not stopped, or `nil` if work was lacking.
         public let replica: Int?
         /// The error that the replica has thrown, if any.
         public let underlying: (any Error)?

@@ -18,7 +18,12 @@ final class ServiceReplica: Sendable {
     let end = OneShot<Void>()
     private let state = Mutex(State())
 
-    init(_ number: Int, on ensemble: TestEnsemble, options: ZooKeeperClient.Options) throws(ZooKeeperError) {
+    init(
+        _ number: Int, on ensemble: TestEnsemble, at points: PausePoints, options: ZooKeeperClient.Options
+    ) throws(ZooKeeperError) {
+        var options = options
+        options.instruments = JoinedInstruments(
+            ReplicaInstruments(points: points, replica: number), options.instruments ?? .silent)
         let connection = try TestConnection(ensemble.clock)
         (self.number, self.connection) = (number, connection)
         client = try EnsembleClient(connectingTo: ensemble.connectString, options: options) { connection.makeRuntime() }
@@ -33,14 +38,20 @@ final class ServiceReplica: Sendable {
     ) {
         let task = Task { [self] in
             do {
-                try await PausePoints.$caller.withValue((points, number)) { try await service(client) }
+                try await PausePoints.$caller.withValue((points, number, nil)) { try await service(client) }
             } catch {
                 if !isExpected(error) { onError(error) }
             }
+            // The tasks of a process end with it.
+            points.crash(number)
             await client.close()
             end.fire(())
         }
-        state.withLock { $0.task = task }
+        let isRetired = state.withLock { state in
+            state.task = task
+            return state.isRetired
+        }
+        if isRetired { task.cancel() }
     }
 
     /// Cancels the service. Returns `false` if it had been cancelled before.

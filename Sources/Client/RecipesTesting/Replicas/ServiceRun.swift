@@ -16,6 +16,7 @@ final class ServiceRun: Sendable {
         var takeovers: [Bool] = []
         /// What the log should say besides the faults.
         var remarks: [String] = []
+        var isStopping = false
     }
 
     /// The longest time for which a frozen replica waits for the work of the other replicas.
@@ -33,8 +34,6 @@ final class ServiceRun: Sendable {
     private let service: @Sendable (EnsembleClient) async throws -> Void
     private let realTime: SystemRuntime
     private let points: PausePoints
-    /// The first error of a replica.
-    private let replicaError = OneShot<Failure>()
     private let state = Mutex(State())
 
     init(
@@ -54,20 +53,24 @@ final class ServiceRun: Sendable {
         let interruption = await withThrowingTaskGroup(of: Void.self) { group -> (any Error)? in
             group.addTask { [self] in
                 for _ in 0..<count { try startReplica() }
-                for fault in plan { try await inflict(fault, of: plan.count) }
+                var aim = FaultAim(patience: patience, now: realTime.now)
+                for fault in plan {
+                    try await inflict(fault, at: arrival(at: fault.strikesAt, needed: plan.count, &aim))
+                }
                 // Even a run without faults must reach a pause point.
-                if points.count() == 0 { points.release(try await arrival(at: 1, needed: 0).replica) }
+                if plan.isEmpty { points.release(try await arrival(at: 1, needed: 0, &aim).replica) }
                 try requireTakeover()
                 try await realTime.sleep(for: settling)
             }
-            group.addTask { [self] in throw try await replicaError.wait() }
+            group.addTask { [self] in throw try await points.failure.wait() }
             defer { group.cancelAll() }
             return if case .failure(let error)? = await group.nextResult() { error } else { nil }
         }
+        remarkOnUntestedWork()
         // The replicas are stopped in a task that the caller's cancellation does not reach.
         let unstopped = await Task { await stop() }.value
         // A replica that is stuck may be the reason why pause points were lacking.
-        guard let error = replicaError.value ?? unstopped ?? interruption else { return }
+        guard let error = points.failure.value ?? unstopped ?? interruption else { return }
         guard var failure = error as? Failure else { throw error }
         failure.faults = faults
         throw failure
@@ -83,18 +86,42 @@ final class ServiceRun: Sendable {
         throw Failure(message: message, replica: nil, underlying: nil)
     }
 
+    private func remarkOnUntestedWork() {
+        var remarks = points.withWork(\.idleSchedules).map { "The schedule at \($0.visible()) has run no job." }
+        let outside = faults.count { $0.recipe == nil }
+        if outside > 0 {
+            remarks.append(
+                "\(outside) of the faults struck outside any recipe's closure, because none was reaching pause points.")
+        }
+        state.withLock { $0.remarks.insert(contentsOf: remarks, at: 0) }
+    }
+
     // MARK: Replicas
 
     private func startReplica() throws(ZooKeeperError) {
-        let replica = try ServiceReplica(replicas.count + 1, on: ensemble, options: options)
-        state.withLock { $0.replicas.append(replica) }
-        replica.start(service, at: points) { [replicaError, number = replica.number] error in
-            replicaError.fire(Failure(message: "replica \(number) threw \(error)", replica: number, underlying: error))
+        let replica = try state.withLock { state throws(ZooKeeperError) -> ServiceReplica? in
+            guard !state.isStopping else { return nil }
+            state.replicas.append(
+                try ServiceReplica(state.replicas.count + 1, on: ensemble, at: points, options: options))
+            return state.replicas.last
+        }
+        guard let replica else { return }
+        replica.start(service, at: points) { [self] error in
+            do {
+                // A supervisor would restart a process that exits because it has lost its hold.
+                guard (error as? ZooKeeperError)?.code == .holdLost else { throw error }
+                if replica.retire() { try startReplica() }
+            } catch {
+                let number = replica.number
+                points.failure.fire(
+                    Failure(message: "replica \(number) threw \(error)", replica: number, underlying: error))
+            }
         }
     }
 
     /// Stops all replicas, and returns a failure if one of them goes on.
     private func stop() async -> Failure? {
+        state.withLock { $0.isStopping = true }
         for replica in replicas { replica.retire() }
         points.releaseAll()
         let deadline = realTime.now.advanced(by: patience)
@@ -122,16 +149,19 @@ final class ServiceRun: Sendable {
 
     // MARK: Faults
 
-    private func inflict(_ fault: PlannedFault, of total: Int) async throws {
-        let arrival = try await arrival(at: fault.strikesAt, needed: total)
+    private func inflict(_ fault: PlannedFault, at arrival: PausePoints.Arrival) async throws {
+        // The list of faults must end with the one that has caused a failure.
+        if let failure = points.failure.value { throw failure }
         let replica = replicas[arrival.replica - 1]
         state.withLock {
             $0.faults.append(
-                .init(kind: fault.kind, replica: arrival.replica, label: arrival.label, place: arrival.place))
+                .init(
+                    kind: fault.kind, replica: arrival.replica, label: arrival.label, place: arrival.place,
+                    recipe: arrival.recipe))
         }
         switch fault.kind.action {
         case .freeze:
-            try await freeze(replica, holdingOthersAt: fault.othersStopAt)
+            try await freeze(replica, in: arrival.recipe, holdingOthersAt: fault.othersStopAt)
         case .crash:
             // The replica is cut off first, so that its cleanup reaches no server.
             await replica.connection.cutOff()
@@ -147,14 +177,25 @@ final class ServiceRun: Sendable {
     }
 
     /// Waits until a replica has reached pause point number `number` from now, and holds it there.
-    private func arrival(at number: Int, needed total: Int) async throws -> PausePoints.Arrival {
-        let trap = points.setTrap(at: number)
+    private func arrival(at number: Int, needed total: Int, _ aim: inout FaultAim) async throws -> PausePoints.Arrival {
+        func look() -> FaultAim.Verdict {
+            let arrivals = points.coordinatedCount
+            return points.withWork { aim.look(at: $0, arrivals: arrivals, now: realTime.now) }
+        }
+        aim.restart()
+        var verdict = look()
+        // The replicas get a moment to begin their recipes, before pause points elsewhere count.
+        let trap = points.setTrap(at: number, isAnywhere: verdict == .anywhere && !faults.isEmpty)
         var (seen, deadline) = (points.count(), realTime.now.advanced(by: patience))
-        while replicas.contains(where: { $0.end.value == nil }), realTime.now < deadline {
+        while replicas.contains(where: { $0.end.value == nil }), realTime.now < deadline, verdict != .stalled {
             if let arrival = try await value(of: trap, within: Self.idleLimit) { return arrival }
             if exchange(&seen, with: points.count()) != seen { deadline = realTime.now.advanced(by: patience) }
+            verdict = look()
+            points.aimTrap(isAnywhere: verdict == .anywhere)
         }
         guard points.removeTrap() else { return await trap.outcome() }
+        let work = points.withWork { $0 }
+        guard !work.isExpected || verdict == .anywhere else { throw stall(of: work) }
         let end =
             replicas.allSatisfy { $0.end.value != nil }
             ? "all replicas returned" : "it reached none for \(patience.wholeMilliseconds) ms"
@@ -164,21 +205,34 @@ final class ServiceRun: Sendable {
             : "give the service more work and shorter delays, and keep a majority of the servers running"
         let message =
             "too few pause points: the service reached \(seen), which sufficed for \(faults.count) of \(total) faults, "
-            + "and then \(end); \(advice)"
+            + "and then \(end); " + (work.lines + [advice]).joined(separator: "; ")
         throw Failure(message: message, replica: nil, underlying: nil)
     }
 
-    private func freeze(_ replica: ServiceReplica, holdingOthersAt step: Int?) async throws {
+    private func stall(of work: CoordinatedWork) -> Failure {
+        let schedules = work.idleSchedules.map {
+            "no job of the schedule at \($0.visible()) has become due, so call advance(by:) in another task"
+        }
+        let message =
+            "the coordinated work has \(work.hasBegun ? "stalled" : "not begun"): no recipe's closure reached a pause "
+            + "point for \(patience.wholeMilliseconds) ms; " + (schedules + work.lines).joined(separator: "; ")
+        return Failure(message: message, replica: nil, underlying: nil)
+    }
+
+    private func freeze(_ replica: ServiceReplica, in recipe: RecipeStep?, holdingOthersAt step: Int?) async throws {
         let session = replica.client.session
         await replica.connection.freeze(for: session.sessionTimeout * 2)
         do {
-            if let step { points.setBarrier(at: step, except: replica.number) }
+            points.beginFreeze(of: replica.number, in: recipe?.path, holdingOthersAt: step)
             try await expire(session)
-            if let hasWorked = try await letWork(replicas.filter { $0 !== replica }) {
+            let (before, focused) = (points.count(), points.focusedCount)
+            if let hasSuccessor = try await letWork(replicas.filter { $0 !== replica }, since: focused) {
+                let hasWorked = hasSuccessor || points.count() > before
                 state.withLock { state in
                     state.takeovers.append(hasWorked)
-                    if !hasWorked {
-                        state.remarks.append("No other replica worked during fault \(state.faults.count).")
+                    let place = hasWorked ? recipe.map { " inside " + $0.subject } ?? "" : ""
+                    if !hasSuccessor {
+                        state.remarks.append("No other replica worked\(place) during fault \(state.faults.count).")
                     }
                 }
             }
@@ -196,15 +250,15 @@ final class ServiceRun: Sendable {
         points.releaseAll()
     }
 
-    /// Waits until replicas have worked for a while, or have stopped working.
+    /// Waits until replicas have worked for a while in the frozen replica's recipe, or have stopped working there.
     ///
-    /// - Returns: whether they have reached a pause point, or `nil` if they have all ended.
-    private func letWork(_ others: [ServiceReplica]) async throws -> Bool? {
-        let (start, deadline) = (points.count(), realTime.now.advanced(by: Self.takeoverLimit))
+    /// - Returns: whether they have reached a pause point there, or `nil` if they have all ended.
+    private func letWork(_ others: [ServiceReplica], since start: Int) async throws -> Bool? {
+        let deadline = realTime.now.advanced(by: Self.takeoverLimit)
         while others.contains(where: { $0.end.value == nil }) {
-            let before = points.count()
+            let before = points.focusedCount
             try await realTime.sleep(for: Self.idleLimit)
-            let after = points.count()
+            let after = points.focusedCount
             if after > start, after == before || after - start >= Self.enoughWork { return true }
             if realTime.now >= deadline { return after > start }
         }

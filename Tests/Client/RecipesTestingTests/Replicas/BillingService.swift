@@ -28,7 +28,16 @@ struct BillingService: Sendable {
                 try await Singleton(ensemble, at: "/billing/master").run { try await lead($0.token, feeding: charges) }
             }
             group.addTask { try await charges.consume(concurrency: 4) { try await book($0.item) } }
+            group.addTask { try await answerReads() }
             for try await _ in group {}
+        }
+    }
+
+    /// Reads that need no lock, such as those of a status page.
+    private func answerReads() async throws {
+        while true {
+            _ = try await ledger.value(of: TestLedger.masterRow)
+            try await ensemble.runtime.sleep(for: .milliseconds(5))
         }
     }
 

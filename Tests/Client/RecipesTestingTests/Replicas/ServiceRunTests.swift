@@ -42,7 +42,10 @@ struct ServiceRunTests {
                 try await OneShot<Void>().wait()
             }
             #expect(awakenings.values == [[]])
-            #expect(faults.map(\.description) == ["freeze of replica 1 at \"write\", \(faults[0].place)"])
+            #expect(
+                faults.map(\.description) == [
+                    "freeze of replica 1 at \"write\", \(faults[0].place), inside the lock at /lock"
+                ])
             #expect(faults[0].place.hasPrefix(#fileID))
         }
     }
@@ -92,7 +95,7 @@ struct ServiceRunTests {
             #expect(started.values.allSatisfy { !$0.isConnected })
             let names = try await servers.connect(options: .patient).children(of: "/", consistency: .latest).names
             #expect(names == ["zookeeper"])
-            #expect(log.values.count == 1 && log.values[0].split(separator: "\n").count == 4)
+            #expect(log.values.count == 1 && log.values[0].split(separator: "\n").count == 5)
         }
     }
 

@@ -142,7 +142,12 @@ extension SharedConfiguration {
     func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
         let node = NodePath.text(of: answer.subscriber, below: appliedPath)
         try await Attempt.run(sessions, at: node, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
-            _ = try await attempt.claim(answer.bytes) { .laterWins($0) }
+            do throws(ZooKeeperError) {
+                try await attempt.claim(answer.bytes, makesAncestors: false) { .laterWins($0) }
+            } catch {
+                // A deleted value needs no answer, and must not return with this subscriber's ACL.
+                guard error.code == .noNode else { throw error }
+            }
         }
     }
 

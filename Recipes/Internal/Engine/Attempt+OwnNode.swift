@@ -22,9 +22,13 @@ extension Attempt {
     ///
     /// The name does not identify the attempt. An existing node counts as this attempt's only if the attempt may have
     /// created one, this session owns the node, and the node is newer than the last zxid seen before the attempt.
+    ///
+    /// - Parameter makesAncestors: if this is `false`, only the parent is created, and `noNode` is thrown without a
+    ///   grandparent.
     @discardableResult
     func claim(
-        _ data: [UInt8], resolving resolve: (Stat) async throws(ZooKeeperError) -> Resolution
+        _ data: [UInt8], makesAncestors: Bool = true,
+        resolving resolve: (Stat) async throws(ZooKeeperError) -> Resolution
     ) async throws(ZooKeeperError) -> Zxid {
         try await client.awaitCleanup(at: path)
         let seen = client.lastZxidSeen
@@ -35,7 +39,7 @@ extension Attempt {
                     throw ZooKeeperError(
                         .nodeExists, path: path, message: "other clients re-created the node repeatedly")
                 }
-                if !mayExist, let made = try await makeNode(data, &mayExist) { return made }
+                if !mayExist, let made = try await makeNode(data, makesAncestors, &mayExist) { return made }
                 guard let found = try await client.exists(path) else {
                     (mayExist, rounds) = (false, rounds + 1)
                     return nil
@@ -59,7 +63,9 @@ extension Attempt {
     }
 
     /// Creates the ephemeral node and any missing parents. Returns `nil` if the node already exists.
-    private func makeNode(_ data: [UInt8], _ mayExist: inout Bool) async throws(ZooKeeperError) -> Zxid? {
+    private func makeNode(_ data: [UInt8], _ makesAncestors: Bool, _ mayExist: inout Bool) async throws(ZooKeeperError)
+        -> Zxid?
+    {
         while true {
             do throws(ZooKeeperError) {
                 return try await client.create(path, data, mode: .ephemeral, acl: acl).stat.czxid
@@ -67,7 +73,7 @@ extension Attempt {
                 mayExist = error.isOutcomeUnknown
                 if error.code == .nodeExists { return nil }
                 guard error.code == .noNode, let parent = NodePath(path).parent else { throw error }
-                try await makeParents(parent.text)
+                try await makeParents(parent.text, withAncestors: makesAncestors)
             }
         }
     }

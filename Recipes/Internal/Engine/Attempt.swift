@@ -280,13 +280,15 @@ final class Attempt {
     }
 
     /// Creates the node at `path` and its ancestors, as far as they are missing.
-    func makeParents(_ path: String, _ mode: CreateMode = .container) async throws(ZooKeeperError) {
+    func makeParents(_ path: String, _ mode: CreateMode = .container, withAncestors: Bool = true)
+        async throws(ZooKeeperError)
+    {
         let rounds = 1 + (parent.map { $0.path.isSameNode(as: path) ? $0.rounds : 0 } ?? 0)
         parent = (path, rounds)
         guard rounds <= RecipeLimits.attempts.value else {
             throw ZooKeeperError(.noNode, path: path, message: "the node was deleted repeatedly")
         }
-        try await Parents.make(path, with: client, mode: mode, acl: acl)
+        try await Parents.make(path, with: client, mode: mode, acl: acl, withAncestors: withAncestors)
     }
 
     // MARK: - In the background

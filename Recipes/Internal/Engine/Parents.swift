@@ -8,12 +8,14 @@ enum Parents {
     /// Servers delete empty containers, so a new parent may vanish again. The call fails after about
     /// ``RecipeLimits/attempts`` retries.
     ///
-    /// - Parameter mode: `.container` for the parents of short-lived nodes. The servers delete such parents when they
-    ///   are empty, unless a recipe has pinned them (``LastingNode``). On servers without containers, persistent nodes
-    ///   are created instead.
+    /// - Parameters:
+    ///   - mode: `.container` for the parents of short-lived nodes. The servers delete such parents when they are empty,
+    ///     unless a recipe has pinned them (``LastingNode``). On servers without containers, persistent nodes are created
+    ///     instead.
+    ///   - withAncestors: if this is `false`, a missing ancestor causes `noNode` instead.
     /// - Cost: one request if only the node itself is missing, two more for each level above it.
     static func make(
-        _ path: String, with client: ZooKeeperClient, mode: CreateMode, acl: [ACL]
+        _ path: String, with client: ZooKeeperClient, mode: CreateMode, acl: [ACL], withAncestors: Bool = true
     ) async throws(ZooKeeperError) {
         var missing = [path]
         var mode = mode
@@ -36,7 +38,7 @@ enum Parents {
                     guard try await client.exists(next) != nil else { throw error }
                     missing.removeLast()
                 case .noNode:
-                    guard let parent = NodePath(next).parent else { throw error }
+                    guard withAncestors, let parent = NodePath(next).parent else { throw error }
                     missing.append(parent.text)
                 case .unimplemented where mode == .container:
                     mode = .persistent

@@ -47,6 +47,17 @@ struct LiveSettingTests {
         }
     }
 
+    @Test("A late answer does not recreate a value that was deleted")
+    func lateAnswer() async throws {
+        try await Self.run { scene in
+            let shared = SharedConfiguration<Old>(scene.client, at: scene.path)
+            let revision = try await shared.publish(Old())
+            try await scene.client.deleteSubtree(scene.path)
+            try await shared.acknowledge(revision, as: "late")
+            #expect(try await scene.client.exists(scene.path) == nil)
+        }
+    }
+
     @Test(
         "A live setting has the default, follows publications, and warns only when it returns to the default",
         .alsoOnSockets)

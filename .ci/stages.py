@@ -39,6 +39,7 @@ SWEEPS = {
     "--servers 1 --profile faults": 50,
     "--limits --profile faults": 50,
     "--moves": 10,
+    "--moves --profile last-words": 50,
     "--foreign": 25,
     "--foreign --profile synchronisations": 250,
     "--profile expiries": 100,

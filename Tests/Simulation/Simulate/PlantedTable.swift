@@ -17,9 +17,9 @@ struct PlantedTable {
     /// The runs that find the rarest bugs, which are tried first to save minutes. If a change makes such a run miss its
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
-        "skipsTruncation": 38, "takesFailedSyncForDone": 268, "electsTheStale": 18, "overstaysLease": 247,
-        "votesWithEmptyDisk": 48, "revivesSessions": 522, "removesByName": 44, "closesBeforeRepairs": 132,
-        "countsRefusals": 267, "handsOnGaps": 182, "trustsEveryFollower": 56,
+        "takesFailedSyncForDone": 124, "electsTheStale": 72, "overstaysLease": 247, "votesWithEmptyDisk": 48,
+        "revivesSessions": 95, "removesByName": 44, "closesBeforeRepairs": 132, "countsRefusals": 267,
+        "handsOnGaps": 182, "keepsAfterMissedMoves": 34,
     ]
     /// The known runs with `--services`, where a bug can have the same name as one of the cluster's.
     private static let knownServiceRuns: [String: UInt64] = ["tellsLongerTimeout": 727]
@@ -75,6 +75,7 @@ struct PlantedTable {
             arguments.profiles = [.expiries]
         }
         if PlantedBug(rawValue: bug) == .trustsEveryFollower { arguments.profiles = [.synchronisations] }
+        if PlantedBug(rawValue: bug)?.needsMoves == true { arguments.profiles = [.lastWords] }
         if PlantedBug(rawValue: bug)?.needsPhysics == true { arguments.profiles = [.physics] }
         if PlantedBug(rawValue: bug)?.needsSlowDisks == true { arguments.profiles = [.slowDisks] }
         let runs = arguments.profiles.map { arguments.runner($0) }

@@ -94,7 +94,9 @@ enum SimulateOption {
         let names: [(String, [String])] = [
             (
                 "Profiles",
-                FaultProfile.all.map(\.name) + ["leaders", "expiries", "synchronisations", "physics", "slow-disks"]
+                FaultProfile.all.map(\.name) + [
+                    "leaders", "last-words", "expiries", "synchronisations", "physics", "slow-disks",
+                ]
             ),
             ("Recipes", RecipeFamily.allCases.map(\.rawValue)),
             ("Planted bugs", PlantedBug.allCases.map(\.rawValue)),

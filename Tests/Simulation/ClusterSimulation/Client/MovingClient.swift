@@ -46,6 +46,7 @@ package struct MovingClient: SimulatedClient {
     private var session: ConnectResponse?
     private var lastZxidSeen = Zxid.zero
     private var leftWrites = false
+    private var restsUntil = Instant.start
 
     package init(_ setup: Void, world: inout World) {
         paceMilliseconds = world.random.magnitude(1...30)
@@ -66,6 +67,7 @@ package struct MovingClient: SimulatedClient {
         guard world.now >= nextDeadline else { return }
         nextDeadline = world.now.advanced(byMilliseconds: 1 + world.random.below(paceMilliseconds * 2))
         for index in stale.indices { stale[index].tick(&world) }
+        guard world.now >= restsUntil else { return }
         guard let connection, world.now < connection.deadline else { return move(&world) }
         guard connection.isWelcomed, connection.asked.count < 8 else { return }
         write(&world)
@@ -80,12 +82,21 @@ package struct MovingClient: SimulatedClient {
         if stale.count < Self.staleLimit, let old = connection, old.isWelcomed, world.random.chance(perMille: 300) {
             stale.append(StaleConnection(old.link, replies: old.replies))
             (leftWrites, connection) = (leftWrites || !old.asked.isEmpty, nil)
+            // A fault may then begin after the last answer on the old connection, and before the move.
+            if rests(upTo: 150, &world) { return }
         }
         leave(&world)
         connection = Connection(
             link: world.dial(world.random.index(below: world.serverCount), .client),
             deadline: world.now.advanced(byMilliseconds: Self.patienceMilliseconds),
             staysForAnswer: world.random.chance(perMille: 200))
+    }
+
+    /// Sometimes postpones the next connection.
+    private mutating func rests(upTo milliseconds: Int64, _ world: inout World) -> Bool {
+        guard world.random.chance(perMille: 300) else { return false }
+        restsUntil = world.now.advanced(byMilliseconds: world.random.between(1...milliseconds))
+        return true
     }
 
     private mutating func leave(_ world: inout World) {
@@ -108,7 +119,10 @@ package struct MovingClient: SimulatedClient {
 
     package mutating func closed(_ link: Link, world: inout World) {
         stale.removeAll { $0.link == link }
-        if link == connection?.link { leave(&world) }
+        guard link == connection?.link else { return }
+        leave(&world)
+        // A move under the next leader would close the stale connections before their writes arrive.
+        if !stale.isEmpty { _ = rests(upTo: 1_000, &world) }
     }
 
     // MARK: Requests and answers

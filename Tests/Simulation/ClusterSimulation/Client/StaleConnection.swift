@@ -13,15 +13,20 @@ struct StaleConnection {
     private var replies: FrameDecoder
     /// When the write is sent; `nil` until the client has moved, and the distant future once it is sent.
     private var writesAt: Instant?
+    /// The leader at the time of the move. Its successor's first moment is the worst time for the write, and so ends
+    /// the wait.
+    private var leader: Int?
 
     init(_ link: Link, replies: FrameDecoder) { (self.link, self.replies) = (link, replies) }
 
     mutating func moved(_ world: inout World) {
-        if writesAt == nil { writesAt = world.now.advanced(byMilliseconds: world.random.between(0...3_000)) }
+        guard writesAt == nil else { return }
+        (writesAt, leader) = (world.now.advanced(byMilliseconds: world.random.between(0...3_000)), world.view.leader)
     }
 
     mutating func tick(_ world: inout World) {
-        guard world.now >= writesAt ?? .distantFuture else { return }
+        guard let due = writesAt, due < .distantFuture, world.now >= due || world.view.leader ?? leader != leader
+        else { return }
         writesAt = .distantFuture
         let create = CreateRequest(
             operation: .create, path: NodePath("/late-\(world.moment())"), data: [], acl: .open, flags: 0,

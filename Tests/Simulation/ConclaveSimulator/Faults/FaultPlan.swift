@@ -50,6 +50,7 @@ package struct FaultPlan: Sendable, Equatable {
         if profile == .slowDisks { return withSlowDisks(using: &random) }
         if profile == .expiries { return expiries(using: &random, safetyMilliseconds) }
         if profile == .leaders { return leaders(using: &random, safetyMilliseconds) }
+        if profile == .lastWords { return lastWords(using: &random, safetyMilliseconds) }
         if profile == .synchronisations { return synchronisations(using: &random, safetyMilliseconds) }
         var kinds = profile.kinds.filter { _ in random.chance(perMille: profile.kindsPerMille) }
         if kinds.isEmpty, !profile.kinds.isEmpty { kinds = [profile.kinds[random.index(below: profile.kinds.count)]] }
@@ -112,6 +113,24 @@ package struct FaultPlan: Sendable, Equatable {
                         kind, atMilliseconds: time, lastsMilliseconds: lasts, target: .leader, choice: random.next()))
             }
             time += lasts + random.between(200...700)
+        }
+        return FaultPlan(faults: faults)
+    }
+
+    /// Each leader in turn loses its path to one server, and goes down shortly afterwards.
+    private static func lastWords(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
+        var faults: [PlannedFault] = []
+        func add(_ kind: FaultKind, at time: Int64, lasting: Int64) {
+            faults.append(
+                PlannedFault(
+                    kind, atMilliseconds: time, lastsMilliseconds: lasting, target: .leader, choice: random.next()))
+        }
+        var time = random.between(300...700)
+        while time < safetyMilliseconds {
+            let (lead, lasts) = (random.between(20...250), random.between(900...1_200))
+            add(.cutBothWays, at: time, lasting: lead + lasts)
+            add(random.chance(perMille: 500) ? .kill : .powerLoss, at: time + lead, lasting: lasts)
+            time += lead + lasts + random.between(300...700)
         }
         return FaultPlan(faults: faults)
     }
@@ -252,6 +271,9 @@ package struct FaultProfile: Sendable, Equatable {
     /// Leaders that are replaced while their clients still send them requests: see ``FaultPlan``.
     package static let leaders = FaultProfile("leaders", [.isolateFromServers, .pause, .drift])
 
+    /// Leaders whose last messages reach only some of their followers: see ``FaultPlan``.
+    package static let lastWords = FaultProfile("last-words", [.cutBothWays, .kill, .powerLoss])
+
     /// Clients that return at about the moment at which their sessions expire: see ``FaultPlan``.
     package static let expiries = FaultProfile("expiries", [.slowNetwork, .pauseClient, .isolateClient])
 
@@ -278,6 +300,6 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders, .expiries, .synchronisations, .physics, .slowDisks]).first { $0.name == name }
+        (all + [.leaders, .lastWords, .expiries, .synchronisations, .physics, .slowDisks]).first { $0.name == name }
     }
 }

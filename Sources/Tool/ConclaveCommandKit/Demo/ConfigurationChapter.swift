@@ -31,7 +31,9 @@ struct ConfigurationChapter: Sendable {
 
     static let path = "/demo/config/limits"
     private static let subscribers = 12
-    static let revisions = 8
+    private static let revisions = 8
+    /// The trial at the end writes the unchanged value once more.
+    static let lastVersion = Int32(revisions + 1)
 
     static func tell(_ world: DemoWorld, _ story: Story) async throws {
         story.chapter(5, "Configuration", "\(subscribers) subscribers on four connections follow one value")

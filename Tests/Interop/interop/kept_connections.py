@@ -11,7 +11,16 @@ import subprocess
 import threading
 
 from .ensemble import PATIENCE, Ensemble
-from .harness import compiled, conclave_tool, end_process, expect, expect_timely, free_port, spawn, wait_until
+from .harness import (
+    compiled,
+    conclave_tool,
+    end_process,
+    expect,
+    expect_timely,
+    free_port,
+    spawn,
+    wait_until,
+)
 from .kazoo_client import quiet
 from .keys import Keys, run
 from .locks import Speaker

@@ -21,7 +21,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
-        swift: ["6.2", "6.3"]
+        swift: ["6.2", "6.3", "6.4"]
     runs-on: ${{ matrix.runner }}
     container:
       image: swift:${{ matrix.swift }}
@@ -34,6 +34,8 @@ jobs:
           persist-credentials: false
       - run: swift run conclave demo
       - run: swift test
+      - run: .ci/packaged-tool
+        if: matrix.swift == '6.4'
 
   swift-build:
     name: Swift Build on Linux

@@ -49,7 +49,8 @@ public func withEnsembleClient(
 /// call returns at once, and `withEnsembleClient` with `stopsOnSignal: true` returns without running its body. A further
 /// signal, more than a second after the first, ends the process immediately.
 ///
-/// Do not call this function inside `stopsOnSignal: true`, because the same signal then cancels the running work.
+/// Do not call this function inside `stopsOnSignal: true`, because the same signal then cancels the running work. Do not
+/// call it beside Hummingbird, Vapor or swift-service-lifecycle either, because they handle the signals themselves.
 ///
 /// The call replaces the process's handlers of the two signals. If all waits are cancelled before a signal arrives, the
 /// former handlers are restored.

@@ -19,6 +19,7 @@ struct BenchArguments: Sendable {
     var toolBefore: String?
     var costOf: Extra?
     var isLeaderOnly = false
+    var doublesWarmUp = false
     /// The number of nodes in the cases fill-N, start-N and restart-N.
     var nodes: Int?
     var withTLS = false
@@ -40,6 +41,7 @@ struct BenchArguments: Sendable {
         wantsList = given.has(BenchOption.list)
         isQuick = given.has(BenchOption.quick)
         isLeaderOnly = given.has(BenchOption.leaderOnly)
+        doublesWarmUp = given.has(BenchOption.doubleWarmUp)
         withTLS = given.has(BenchOption.tls)
         hosts = given.text(BenchOption.connect)
         tool = given.text(BenchOption.tool)
@@ -88,7 +90,7 @@ struct BenchArguments: Sendable {
     var measuredSeconds: Double { seconds ?? (isQuick ? 0.4 : 1.5) }
     var warmUpSeconds: Double { isQuick ? 0.2 : 0.5 }
     var treeNodes: Int { nodes ?? (isQuick ? 50_000 : 1_000_000) }
-    var rounds: Int { repetitions ?? (isQuick ? 1 : 3) }
+    var rounds: Int { repetitions ?? (isQuick ? 1 : rival == .apache ? 5 : 3) }
     var readRates: [Int] { rates.isEmpty ? [5_000, 20_000, 80_000, 160_000] : rates }
     var writeRates: [Int] { rates.isEmpty ? [1_000, 5_000, 10_000, 20_000, 40_000] : rates }
     var recipeRates: [Int] { rates.isEmpty ? [1_000, 4_000, 8_000, 16_000] : rates }

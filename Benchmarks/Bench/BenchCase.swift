@@ -88,6 +88,7 @@ struct BenchCase: Sendable {
         case watches = "Watches and sessions"
         case recipes = "Recipes"
         case arrivals = "Recipes at fixed arrival rates"
+        case floor = "The machine's limit"
         case kernel = "One awaited write"
         case storage = "Storage"
         case recovery = "Recovery"
@@ -114,8 +115,8 @@ struct BenchCase: Sendable {
     static func all(_ arguments: BenchArguments) -> [BenchCase] {
         let everything = [
             encrypted(arguments), loads(arguments), atFollower(arguments), recipes, arrivals(arguments),
-            kernel(arguments), storage, [fill(arguments)], resources(arguments), startUp(arguments),
-            recovery(arguments), failures,
+            floors(arguments), kernel(arguments), storage, [fill(arguments)], resources(arguments),
+            startUp(arguments), recovery(arguments), failures,
         ].joined()
         return everything.filter { one in
             let suitsRedis = one.section == .kernel || Catalogue.atRedis.contains { $0.name == one.name }

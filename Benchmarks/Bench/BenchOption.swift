@@ -11,6 +11,8 @@ enum BenchOption {
     static let apache = OptionSpecification(
         "--apache", repeats: true,
         help: "compares with Apache ZooKeeper: 3.9.5 if Tests/Interop/run has fetched it, else Debian's")
+    static let doubleWarmUp = OptionSpecification(
+        "--double-warm-up", repeats: true, help: "warms Apache's servers up twice as long, to see whether that matters")
     static let redis = OptionSpecification(
         "--redis", repeats: true,
         help: "compares one server with redis-server (appendfsync always): reads, writes and locks")
@@ -35,7 +37,8 @@ enum BenchOption {
         "--compare", value: "FILE", repeats: true,
         help: "says what has changed since an earlier results.json, and what is within the noise")
     static let repetitions = OptionSpecification(
-        "--repetitions", value: "N", repeats: true, help: "how often each case runs (3; 1 with --quick)")
+        "--repetitions", value: "N", repeats: true,
+        help: "how often each case runs (3; 5 with --apache; 1 with --quick)")
     static let seconds = OptionSpecification(
         "--seconds", value: "S", repeats: true, help: "the measured time of each run (1.5)")
     static let rate = OptionSpecification(
@@ -51,8 +54,8 @@ enum BenchOption {
     static let command = CommandSpecification(
         "conclave-bench", summary: "runs the benchmark suite", usage: "[OPTIONS] [NAME …]",
         options: [
-            quick, servers, observers, apache, redis, before, tool, costOf, leaderOnly, tls, connect, compare,
-            repetitions, seconds, rate, nodes, list, output,
+            quick, servers, observers, apache, doubleWarmUp, redis, before, tool, costOf, leaderOnly, tls, connect,
+            compare, repetitions, seconds, rate, nodes, list, output,
         ], arguments: 0...Int.max)
 
     /// A command line may have at most one option of each group.

@@ -77,46 +77,24 @@ enum MachineFacts {
         }
         let page = [UInt8](repeating: 1, count: 4096)
         let count = 200
-        #if canImport(Darwin)
-        // Some file systems refuse F_FULLFSYNC, and the servers then use fsync(2) too.
-        let isFull = fcntl(file, F_FULLFSYNC) == 0
-        let call = isFull ? "F_FULLFSYNC" : "fsync"
-        func sync() { _ = isFull ? fcntl(file, F_FULLFSYNC) : fsync(file) }
-        #else
-        let call = "fdatasync"
-        func sync() { fdatasync(file) }
-        #endif
+        guard let call = BareMachine.flush(file) else { throw LoadError("\(path) cannot be flushed to its drive") }
         let appending = times(of: count) { _ in
             _ = write(file, page, page.count)
-            sync()
+            BareMachine.flush(file)
         }
         let overwriting = times(of: appending.count) { index in
             _ = pwrite(file, page, page.count, off_t(index * page.count))
-            sync()
+            BareMachine.flush(file)
         }
         return (appending, overwriting, call)
     }
 
     private static func pingPongMicroseconds() throws -> Double {
-        let listener = try Socket.listen(on: .loopback(port: 0))
-        guard let address = listener.localAddress else { return 0 }
-        let near = try Socket.stream(.ipv4)
-        _ = try? near.connect(to: address)
-        var far: Socket?
-        while far == nil {
-            if case .accepted(let socket, _) = listener.accept() { far = socket }
-        }
-        guard let far else { return 0 }
+        let (own, echo) = try BareMachine.connection()
         defer {
-            for socket in [listener, near, far] { socket.close() }
+            close(own)
+            close(echo)
         }
-        for socket in [near, far] {
-            try socket.descriptor.setNonBlocking(false)
-            var on: Int32 = 1
-            setsockopt(
-                socket.descriptor.rawValue, Int32(IPPROTO_TCP), TCP_NODELAY, &on, socklen_t(MemoryLayout<Int32>.size))
-        }
-        let echo = far.descriptor.rawValue
         let thread = Thread {
             var bytes = [UInt8](repeating: 0, count: 100)
             while case let count = recv(echo, &bytes, bytes.count, Int32(MSG_WAITALL)), count == bytes.count {
@@ -125,7 +103,6 @@ enum MachineFacts {
         }
         thread.start()
         var bytes = [UInt8](repeating: 0, count: 100)
-        let own = near.descriptor.rawValue
         let found = times(of: 2_000) { _ in
             send(own, bytes, bytes.count, 0)
             recv(own, &bytes, bytes.count, Int32(MSG_WAITALL))

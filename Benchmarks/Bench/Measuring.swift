@@ -32,12 +32,17 @@ struct Measuring {
             Progress.show("starting \(group.kind)")
             try group.start()
         }
-        for group in groups where group.kind == .apache { await warmUp(group, folder) }
         var figures = cases.flatMap { one in
             groups.map { group in
                 Figure(
                     name: one.name, section: one.section.rawValue, text: one.text, subject: group.kind.rawValue,
                     unit: one.unit, moreIsBetter: one.moreIsBetter)
+            }
+        }
+        if let place = groups.firstIndex(where: { $0.kind == .apache }) {
+            for (index, one) in cases.enumerated() where !one.needsOwnServers && one.section != .arrivals {
+                Progress.show("warming Java up: \(one.name)", share: Double(index) / Double(cases.count))
+                await warmUp(one, groups[place], folder, into: &figures[index * groups.count + place])
             }
         }
         let steps = cases.count * arguments.rounds
@@ -82,14 +87,22 @@ struct Measuring {
         }
     }
 
-    /// Runs every load once on Apache's servers before the measurement, so that the JVM has compiled its hot code.
-    private func warmUp(_ group: ServerGroup, _ folder: String) async {
-        let loads = cases.filter { !$0.needsOwnServers && $0.section != .recipes }
-        for (index, one) in loads.enumerated() {
-            Progress.show("warming Java up: \(one.name)", share: Double(index) / Double(loads.count))
+    /// Repeats a load on Apache's servers until Java has compiled its hot code.
+    private func warmUp(_ one: BenchCase, _ group: ServerGroup, _ folder: String, into figure: inout Figure) async {
+        var warmUp = WarmUp(
+            leastSeconds: arguments.isQuick ? 0 : WarmUp.javaSeconds, isDoubled: arguments.doublesWarmUp)
+        let start = ContinuousClock.now
+        // The recipes' nodes are named after the repetition.
+        for repetition in arguments.rounds... {
+            let target = Target(group: group, arguments: arguments, repetition: repetition, folder: folder)
             // Errors can be ignored here, because they recur in the measured run.
-            _ = try? await one.run(Target(group: group, arguments: arguments, repetition: 0, folder: folder))
+            guard let sample = try? await limited({ try await one.run(target) }),
+                let value = Figure.median(sample.values)
+            else { return }
+            warmUp.record(one.moreIsBetter ? value : 1 / value, at: (.now - start) / .seconds(1))
+            if warmUp.isOver { break }
         }
+        figure.warmUp = .init(seconds: warmUp.seconds, wasRising: warmUp.isRising)
     }
 
     private func makeGroups(_ folder: String) throws -> [ServerGroup] {

@@ -18,10 +18,11 @@ enum ResultText {
             for subject in subjects { head += right(subject, 20) }
             if subjects.count == 2 { head += right("better by", 14) }
             head += right("p50 µs", 10) + right("p99 µs", 10) + right("CPU µs/op", 11) + right("generator", 11)
-            lines.append(head)
+            let hasWarmUps = results.figures.contains { $0.section == section && $0.warmUp != nil }
+            lines.append(head + (hasWarmUps ? right("warm-up", 9) : ""))
             for name in unique(results.figures.filter { $0.section == section }.map(\.name)) {
                 lines.append(line(name, subjects, results, width))
-                guard [.kernel, .recovery].contains(BenchCase.Section(rawValue: section)) else { continue }
+                guard [.floor, .kernel, .recovery].contains(BenchCase.Section(rawValue: section)) else { continue }
                 for figure in results.figures where figure.name == name && !figure.also.isEmpty {
                     lines.append("  \(figure.subject): \(figure.also)")
                 }
@@ -59,6 +60,9 @@ enum ResultText {
         }
         for (key, width) in [("p50_us", 10), ("p99_us", 10), ("server_cpu_us", 11), ("generator_cpu_us", 11)] {
             line += right(found.first??.detail(key).map(number) ?? "", width)
+        }
+        if let warmUp = found.lazy.compactMap({ $0?.warmUp }).first {
+            line += right("\(Int(warmUp.seconds.rounded())) s", 9)
         }
         while line.hasSuffix(" ") { line.removeLast() }
         return line

@@ -73,6 +73,9 @@ struct Results: Codable, Sendable {
                     + "share the drive. The figures of writes and recipes therefore measure the drive, and not the servers."
             )
         }
+        for figure in figures where figure.warmUp?.wasRising == true {
+            sentences.append("The case \(figure.name) was still improving for \(figure.subject) after its warm-up.")
+        }
         return sentences
             + figures.compactMap { figure in
                 figure.omission.map { "The case \(figure.name) is left out for \(figure.subject), because \($0)." }
@@ -113,6 +116,14 @@ struct Figure: Codable, Sendable {
     var problems: [String] = []
     /// Why the figure has no value, if the system cannot measure it.
     var omission: String?
+    /// How long Apache's servers ran this case before it was measured.
+    var warmUp: WarmUpTime?
+
+    struct WarmUpTime: Codable, Sendable {
+        var seconds: Double
+        /// Whether the figure was still improving when the warm-up reached its time limit.
+        var wasRising: Bool
+    }
 
     struct Timeline: Codable, Sendable {
         var sliceMilliseconds: Double
@@ -143,6 +154,10 @@ struct Figure: Codable, Sendable {
             ("server_cpu_ms", { "\(ResultText.number($0)) ms of processor time" }),
         ]
         var parts = found.compactMap { key, text in detail(key).map(text) }
+        if let rate = detail("per_second"), let floor = detail("floor_per_second") {
+            parts.append("\(ResultText.number(rate)) of \(ResultText.number(floor)) writes a second")
+        }
+        if let warmUp { parts.append("after a warm-up of \(Int(warmUp.seconds.rounded())) s") }
         if section == BenchCase.Section.rates.rawValue, let rate = detail("per_second") {
             parts.append("\(ResultText.number(rate)) answered a second")
             if let late = detail("late_p99_us") { parts.append("sent up to \(ResultText.number(late)) µs late (p99)") }

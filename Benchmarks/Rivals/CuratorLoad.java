@@ -1,3 +1,5 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -37,14 +39,12 @@ import org.apache.zookeeper.ZooKeeper;
 /**
  * Curator's recipes under the loads of {@code recipe-load}, with the same names and the same line of result.
  *
- * <pre>java CuratorLoad NAME HOSTS SECONDS</pre>
- *
- * Every measurement first runs a second, or a round, that does not count: Java compiles what runs often.
+ * Each line {@code NAME HOSTS SECONDS} of the standard input starts one measurement. The program stays alive between
+ * them, so that {@code compare-recipes} can repeat a load until Java has compiled it.
  */
 public final class CuratorLoad {
-    private static String hosts;
+    private static String hosts, folder, result;
     private static double seconds;
-    private static final String folder = "/curator-load-" + Long.toHexString(System.nanoTime());
     private static final List<CuratorFramework> opened = new ArrayList<>();
 
     private interface Step { void run() throws Exception; }
@@ -53,10 +53,16 @@ public final class CuratorLoad {
         // The listing of a long queue is larger than the default.
         System.setProperty("jute.maxbuffer", "" + (1 << 28));
         try {
-            measure(words);
-            closeAll();
-            deleteSubtree(client().getZookeeperClient().getZooKeeper(), folder);
-            closeAll();
+            BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+            for (String line; (line = input.readLine()) != null; ) {
+                folder = "/curator-load-" + Long.toHexString(System.nanoTime());
+                measure(line.split(" "));
+                closeAll();
+                deleteSubtree(client().getZookeeperClient().getZooKeeper(), folder);
+                closeAll();
+                // The next library starts at this line, so the servers must be idle by now.
+                System.out.println(result);
+            }
         } catch (Exception problem) {
             System.err.println("CuratorLoad: " + problem);
             System.exit(1);
@@ -141,7 +147,7 @@ public final class CuratorLoad {
     }
 
     private static void tell(String name, double value, String unit) {
-        System.out.printf(Locale.ROOT, "%s %.5g %s%n", name, value, unit);
+        result = String.format(Locale.ROOT, "%s %.5g %s", name, value, unit);
     }
 
     /** Counts whole turns after a warm-up of one turn and one second at least, as RateWindow.swift does. */
@@ -311,6 +317,7 @@ public final class CuratorLoad {
             for (Future<?> member : members) member.get();
             if (round > 0) times.add((System.nanoTime() - begin) / 1e6);
         }
+        threads.shutdown();
         tell(name, median(times), "ms");
     }
 
@@ -325,7 +332,6 @@ public final class CuratorLoad {
     }
 
     private static void fleet(String name, int[] shape) throws Exception {
-        drain(folder + "/warm-up", shape, 2_000, 3);
         tell(name, drain(folder + "/queue", shape, shape[3], 15), "/s");
     }
 

@@ -1,11 +1,12 @@
 // etcd's lock under the loads of recipe-load, with the same names and the same line of result.
 //
-//	etcd_load lock|handoff-N HOSTS SECONDS
+// Each line "lock|handoff-N HOSTS SECONDS" of the standard input starts one measurement.
 //
 // Each contender has a connection and a lease of its own. Like a ZooKeeper client it talks to one member, chosen by chance.
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"math/rand"
@@ -76,17 +77,23 @@ func rate(sessions []*concurrency.Session, length time.Duration) float64 {
 }
 
 func main() {
-	if len(os.Args) != 4 {
-		check(fmt.Errorf("usage: etcd_load lock|handoff-N HOSTS SECONDS"))
+	rand.Seed(time.Now().UnixNano())
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		measure(strings.Fields(input.Text()))
 	}
-	name, hosts, contenders := os.Args[1], strings.Split(os.Args[2], ","), 1
-	seconds, err := strconv.ParseFloat(os.Args[3], 64)
+}
+
+func measure(words []string) {
+	if len(words) != 3 {
+		check(fmt.Errorf("a line must be: lock|handoff-N HOSTS SECONDS"))
+	}
+	name, hosts, contenders := words[0], strings.Split(words[1], ","), 1
+	seconds, err := strconv.ParseFloat(words[2], 64)
 	check(err)
 	if name != "lock" {
 		contenders, err = strconv.Atoi(strings.TrimPrefix(name, "handoff-"))
 		check(err)
 	}
-	rand.Seed(time.Now().UnixNano())
 	sessions := make([]*concurrency.Session, contenders)
 	for index := range sessions {
 		host := hosts[rand.Intn(len(hosts))]
@@ -95,14 +102,16 @@ func main() {
 		sessions[index], err = concurrency.NewSession(client, concurrency.WithTTL(30))
 		check(err)
 	}
-	fmt.Printf("%s %.5g /s\n", name, rate(sessions, time.Duration(seconds*float64(time.Second))))
+	result := rate(sessions, time.Duration(seconds*float64(time.Second)))
 	var closing sync.WaitGroup
 	for _, session := range sessions {
 		closing.Add(1)
 		go func(session *concurrency.Session) {
 			defer closing.Done()
 			check(session.Close())
+			session.Client().Close()
 		}(session)
 	}
 	closing.Wait()
+	fmt.Printf("%s %.5g /s\n", name, result)
 }

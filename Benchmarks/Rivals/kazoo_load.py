@@ -1,8 +1,7 @@
 """kazoo's recipes under the loads of `recipe-load`, with the same names and the same line of result.
 
-    kazoo_load.py NAME HOSTS SECONDS
-
-All sessions live in one process, as in the other tools, each contender in a thread.
+Each line `NAME HOSTS SECONDS` of the standard input starts one measurement. All sessions live in one process, as in
+the other tools, each contender in a thread.
 """
 
 import itertools
@@ -22,8 +21,9 @@ logging.disable(logging.CRITICAL)
 FOLDER = f"/kazoo-load-{time.time_ns():x}"
 
 
-def main():
-    name, hosts, seconds = sys.argv[1], sys.argv[2], float(sys.argv[3])
+def measure(name: str, hosts: str, seconds: float) -> None:
+    opened: list[KazooClient] = []
+    results: list[str] = []
 
     def clients(count):
         made = []
@@ -31,6 +31,7 @@ def main():
             client = KazooClient(hosts, timeout=30)
             client.start()
             made.append(client)
+        opened.extend(made)
         made[0].ensure_path(FOLDER)
         return made
 
@@ -59,7 +60,7 @@ def main():
         return sum(counts) / seconds
 
     def tell(value, unit):
-        print(f"{name} {value:.5g} {unit}")
+        results.append(f"{name} {value:.5g} {unit}")
 
     def handoff(count):
         def step(lock):
@@ -181,15 +182,22 @@ def main():
             times.append((time.monotonic() - begin) * 1e3)
         tell(sorted(times[1:])[rounds // 2], "ms")
     else:
-        print(f"kazoo_load: {name} is not known", file=sys.stderr)
-        return 2
-    clients(1)[0].delete(FOLDER, recursive=True)
-    return 0
+        sys.exit(f"kazoo_load: {name} is not known")
+    for client in opened:
+        client.stop()
+        client.close()
+    cleaner = clients(1)[0]
+    cleaner.delete(FOLDER, recursive=True)
+    cleaner.stop()
+    cleaner.close()
+    # The next library starts at this line, so the servers must be idle by now.
+    print(results[0], flush=True)
 
 
 if __name__ == "__main__":
     # Threads of stopped clients must not keep the process.
     import os
-    status = main()
-    sys.stdout.flush()
-    os._exit(status)
+    for line in sys.stdin:
+        load, servers, length = line.split()
+        measure(load, servers, float(length))
+    os._exit(0)

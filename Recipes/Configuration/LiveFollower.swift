@@ -44,7 +44,13 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
             group.addTask { await NamedReplica(name, self, self.shared).run(changes) }
             group.addTask { [runtime = shared.sessions.runtime] in
                 // No event tells a replica that its name is free again, or that it has been granted a permission.
-                while (try? await runtime.sleep(for: .seconds(30))) != nil { signal.yield() }
+                var due = runtime.now
+                while runtime.now >= due {
+                    signal.yield()
+                    due = runtime.now.advanced(by: .seconds(30))
+                    // A cancellation ends the sleep early, and with it the loop.
+                    try? await runtime.sleep(until: due)
+                }
             }
             await run { signal.yield() }
             group.cancelAll()

@@ -38,6 +38,8 @@ public final class TestEnsemble: Sendable {
     }
 
     private let clients = Mutex(Clients())
+    /// The pause points of the runs that are in progress.
+    let runs = Mutex<[PausePoints]>([])
 
     /// Starts the servers and waits until all of them are serving. Use ``withTestEnsemble(servers:observers:_:)`` to
     /// stop them automatically.

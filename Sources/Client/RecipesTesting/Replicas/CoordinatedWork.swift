@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// What the replicas of a run hold and await, as their clients' instruments have reported it.
 struct CoordinatedWork {
-    private struct Activity {
+    private struct Activity: Hashable {
         let replica: Int
         let step: RecipeStep
         /// For a wait, the closure in which it happens.
@@ -18,8 +18,10 @@ struct CoordinatedWork {
     /// The token of each election's newest term.
     private var lastTerms: [String: UInt64] = [:]
     private var ended: Set<Int> = []
-    /// The paths at which a closure has begun, and those at which a closure has reached a pause point.
-    private var (entered, worked) = (Set<String>(), Set<String>())
+    /// The closures that are running, and how often each is.
+    private var running: [Activity: Int] = [:]
+    /// The paths at which a closure has begun, has reached a pause point, and has returned by itself.
+    private var (entered, worked, finished) = (Set<String>(), Set<String>(), Set<String>())
     /// How many closures have begun.
     private(set) var closures = 0
 
@@ -36,9 +38,17 @@ struct CoordinatedWork {
 
     mutating func waitEnded(_ number: Int) { waits[number] = nil }
 
-    mutating func closureBegan(_ step: RecipeStep) {
+    mutating func closureBegan(_ step: RecipeStep, by replica: Int) {
+        running[Activity(replica: replica, step: step), default: 0] += 1
         entered.insert(step.path)
         closures += 1
+    }
+
+    /// - Parameter isFinished: whether the closure has returned without an error or a cancellation.
+    mutating func closureEnded(_ step: RecipeStep, by replica: Int, isFinished: Bool) {
+        let closure = Activity(replica: replica, step: step)
+        running[closure] = running[closure].flatMap { $0 > 1 ? $0 - 1 : nil }
+        if isFinished { finished.insert(step.path) }
     }
 
     mutating func happened(_ event: RecipeEvent, at replica: Int) {
@@ -68,11 +78,12 @@ struct CoordinatedWork {
 
     /// Notes a pause point, and returns the recipe that it belongs to.
     ///
-    /// That is the closure in which it lies, or else a grant that its replica has acquired without a closure. A replica
-    /// keeps a worker number, or the duty for a schedule or an agreement, beside all its work, so those do not count.
+    /// That is the closure in which its task began, while that closure runs, or else a grant that its replica has acquired
+    /// without a closure. A replica keeps a worker number, or the duty for a schedule or an agreement, beside all its
+    /// work, so those do not count.
     mutating func reached(in closure: RecipeStep?, by replica: Int) -> RecipeStep? {
         let step =
-            closure
+            closure.flatMap { running[Activity(replica: replica, step: $0)] == nil ? nil : $0 }
             ?? grants.lazy.map(\.holder).last {
                 $0.replica == replica && !entered.contains($0.step.path)
                     && !["worker number", "schedule", "agreement"].contains($0.step.recipe)
@@ -85,14 +96,15 @@ struct CoordinatedWork {
 
     /// Whether coordinated work is still to come, so that the service has stalled if it does not.
     var isExpected: Bool {
-        !deposed.isEmpty || !idleSchedules.isEmpty || waits.values.contains { !isStandingBy($0.step) }
+        !deposed.isEmpty || closures == 0 && !idleSchedules.isEmpty || waits.values.contains { !isStandingBy($0.step) }
     }
 
-    /// Whether a wait is for a holder that may rightly keep its hold without ever reaching a pause point: a leader, or a
-    /// holder whose closure has none. A holder that itself waits for another recipe is neither.
+    /// Whether a wait is for a holder that may rightly keep its hold without reaching a pause point: a leader, the
+    /// holder of a lock that nobody has ever given up by choice, or a holder whose closure has no pause point. A holder
+    /// that itself waits for another recipe is none of these.
     private func isStandingBy(_ wait: RecipeStep) -> Bool {
         grants.contains { $0.holder.step.path == wait.path }
-            && (wait.recipe == "election" || !worked.contains(wait.path))
+            && (wait.recipe == "election" || !finished.contains(wait.path) || !worked.contains(wait.path))
             && !waits.values.contains { $0.outer?.path == wait.path }
     }
 

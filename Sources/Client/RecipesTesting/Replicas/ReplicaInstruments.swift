@@ -13,8 +13,14 @@ struct ReplicaInstruments: ClientInstruments {
             _ = await body()
             return points.withWork { $0.waitEnded(wait) }
         }
-        points.withWork { $0.closureBegan(step) }
+        // A whole service runs inside the closure of its worker number.
+        guard step.recipe != "worker number" else {
+            _ = await body()
+            return
+        }
+        points.withWork { $0.closureBegan(step, by: replica) }
         // A task that an event loop has started inherits no caller, so this is also how it gets one.
-        _ = await PausePoints.$caller.withValue((points, replica, step)) { await body() }
+        let error = await PausePoints.$caller.withValue((points, replica, step)) { await body() }
+        points.withWork { $0.closureEnded(step, by: replica, isFinished: error == nil && !Task.isCancelled) }
     }
 }

@@ -50,6 +50,8 @@ final class ServiceRun: Sendable {
     private var replicas: [ServiceReplica] { state.withLock(\.replicas) }
 
     func perform(_ plan: [PlannedFault], on count: Int, settling: Duration) async throws {
+        ensemble.runs.withLock { $0.append(points) }
+        defer { ensemble.runs.withLock { $0.removeAll { $0 === points } } }
         let interruption = await withThrowingTaskGroup(of: Void.self) { group -> (any Error)? in
             group.addTask { [self] in
                 for _ in 0..<count { try startReplica() }
@@ -211,7 +213,8 @@ final class ServiceRun: Sendable {
 
     private func stall(of work: CoordinatedWork) -> Failure {
         let schedules = work.idleSchedules.map {
-            "no job of the schedule at \($0.visible()) has become due, so call advance(by:) in another task"
+            "no job of the schedule at \($0.visible()) has become due, so call advance(by:) with its period in "
+                + "another task"
         }
         let message =
             "the coordinated work has \(work.hasBegun ? "stalled" : "not begun"): no recipe's closure reached a pause "

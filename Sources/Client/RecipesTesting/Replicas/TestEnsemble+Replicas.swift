@@ -1,6 +1,7 @@
 public import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import Synchronization
 
 extension TestEnsemble {
     /// Runs several replicas of your service, and freezes, crashes and redeploys them at their pause points.
@@ -87,7 +88,10 @@ extension TestEnsemble {
     /// - Throws: always a ``RunFailure`` with this message. The run throws it too, even if the service catches it.
     public func failRun(_ message: String) throws(RunFailure) -> Never {
         guard let caller = PausePoints.caller, caller.points.clock === clock else {
-            throw RunFailure(message: message, replica: nil, underlying: nil)
+            let failure = RunFailure(message: message, replica: nil, underlying: nil)
+            // A detached task belongs to no replica, and so to no particular run.
+            for points in runs.withLock({ $0 }) { points.failure.fire(failure) }
+            throw failure
         }
         let place = caller.closure.map { " inside " + $0.subject } ?? ""
         let failure = RunFailure(

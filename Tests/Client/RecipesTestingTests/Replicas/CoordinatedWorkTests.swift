@@ -153,18 +153,51 @@ struct CoordinatedWorkTests {
         #expect(failure.faults.last?.replica == failure.replica)
     }
 
-    @Test("Standbys behind a leader, or behind a holder without pause points, expect no work")
+    @Test("A failed check in a detached task ends the run too")
+    func detachedCheck() async throws {
+        let failure = try await #require(throws: TestEnsemble.RunFailure.self) {
+            try await Self.run(faults: 100) { _, servers in
+                _ = await Task.detached { try servers.failRun("a late write") }.result
+            }
+        }
+        #expect(failure.message == "a late write")
+    }
+
+    @Test("Waiters expect work only at a lock that has been worked under and given up by choice")
     func standbys() {
-        for (recipe, hasWorked, isExpected) in [
-            ("election", true, false), ("lock", false, false), ("lock", true, true),
+        for (recipe, hasWorked, isFinished, isExpected) in [
+            ("election", true, true, false), ("lock", false, true, false), ("lock", true, false, false),
+            ("lock", true, true, true),
         ] {
             var work = CoordinatedWork()
+            let hold = RecipeStep(.hold, of: recipe, at: "/a")
             _ = work.waitBegan(RecipeStep(.wait, of: recipe, at: "/a"), within: nil, by: 2)
             #expect(work.isExpected)
+            work.closureBegan(hold, by: 3)
+            if hasWorked { _ = work.reached(in: hold, by: 3) }
+            work.closureEnded(hold, by: 3, isFinished: isFinished)
             work.happened(Self.event(.granted, recipe, "/a"), at: 1)
-            if hasWorked { _ = work.reached(in: RecipeStep(.hold, of: recipe, at: "/a"), by: 1) }
             #expect(work.isExpected == isExpected)
         }
+    }
+
+    @Test("A task that outlives the closure in which it began is no longer coordinated work")
+    func outlivingTask() {
+        var work = CoordinatedWork()
+        let hold = RecipeStep(.hold, of: "lock", at: "/a")
+        work.closureBegan(hold, by: 1)
+        #expect(work.reached(in: hold, by: 1) == hold)
+        work.closureEnded(hold, by: 1, isFinished: true)
+        #expect(work.reached(in: hold, by: 1) == nil)
+    }
+
+    @Test("A schedule that is never due is expected only until another recipe has run a closure")
+    func scheduleBesideOtherWork() {
+        var work = CoordinatedWork()
+        work.happened(Self.event(.granted, "schedule", "/job/schedulers"), at: 1)
+        #expect(work.isExpected)
+        work.closureBegan(RecipeStep(.hold, of: "lock", at: "/migration"), by: 1)
+        #expect(!work.isExpected && work.idleSchedules == ["/job"])
     }
 
     @Test("A pause point belongs to a lock that was acquired without a closure, but not to a worker number")
@@ -198,7 +231,7 @@ struct CoordinatedWorkTests {
         #expect(look(at: 0) == .anywhere)
         _ = work.waitBegan(RecipeStep(.wait, of: "lock", at: "/a"), within: nil, by: 1)
         #expect(look(at: 60) == .coordinatedWork)
-        for _ in 0..<closures { work.closureBegan(RecipeStep(.hold, of: "lock", at: "/a")) }
+        for _ in 0..<closures { work.closureBegan(RecipeStep(.hold, of: "lock", at: "/a"), by: 1) }
         #expect(look(at: 69) == .coordinatedWork)
         #expect(look(at: 70) == (closures == 0 ? .stalled : .anywhere))
     }

@@ -1,4 +1,4 @@
-"""Spark, Flink and Hadoop's elector on three of our servers, through the death of our leader and of their own."""
+"""Spark, Flink and Hadoop's elector on three of our servers, through a crash of those servers and of their own leader."""
 
 from . import releases
 from .programs import *
@@ -66,7 +66,7 @@ def check_spark():
 
         # A master that leads ends itself when it loses its connection, with Apache's servers too.
         cluster.programs.remove(masters[1])
-        cluster.kill_leader(sessions_return=False)
+        cluster.kill_all(sessions_return=False)
         cluster.until(lambda: masters[1].process.poll() is not None, "the master that led ends")
         expect_equal(becomes(0, "ALIVE"), known, "what the first master has recovered")
         count(300)
@@ -114,7 +114,7 @@ def check_flink():
         cluster.until(lambda: all(ask_json(port, "/jobs") for port in ports), "both managers answer")
 
         # Flink gives up the leadership with the connection, and restores the job.
-        cluster.kill_leader()
+        cluster.kill_all()
         last = checkpoint(ports[0], last)
 
         leader, = cluster.until(lambda: [index for index in (0, 1) if f"Completed checkpoint {last} " in managers[index].output],
@@ -170,7 +170,7 @@ def check_hadoop():
             return program
 
         one, two = candidate("one", "active"), candidate("two", "standby")
-        cluster.kill_leader()
+        cluster.kill_all()
         hears(one, "neutral", "active")
         hears(two, "neutral", "standby")
         expect("active" not in told(two), "both were active")
@@ -188,7 +188,7 @@ def check_hadoop():
 
 CHECKS = []
 LONG_CHECKS = [
-    ("program-spark", "an application goes on when its master is killed, and when our leader is", check_spark),
-    ("program-flink", "a job goes on from its checkpoint when our leader is killed, and when its manager is", check_flink),
-    ("program-hadoop", "the active one stays when our leader is killed; the next one fences it when it is killed", check_hadoop),
+    ("program-spark", "an application goes on when its master is killed, and when our servers are", check_spark),
+    ("program-flink", "a job goes on from its checkpoint when our servers are killed, and when its manager is", check_flink),
+    ("program-hadoop", "the active one stays when our servers are killed; the next one fences it when it is killed", check_hadoop),
 ]

@@ -129,6 +129,15 @@ class Cluster(Ensemble):
         """The ids of the sessions that have a connection."""
         return {found for port in self.ports() for found in re.findall(r"sid=(0x\w\w+)", word(port, "cons") or "")}
 
+    def kill_all(self, sessions_return=True):
+        """SIGKILL for all servers, which start again at once. Unlike an election, this costs every program its connection."""
+        before = self.sessions()
+        expect(before, "no program has a session")
+        self.kill(*self.ids)
+        self.start()
+        if sessions_return:
+            self.until(lambda: before <= self.sessions(), "every session has a connection again")
+
     def kill_leader(self, sessions_return=True):
         """SIGKILL for our leader. It starts again when the two others serve, and all sessions are back there."""
         leader, before = self.wait_leader(), self.sessions()

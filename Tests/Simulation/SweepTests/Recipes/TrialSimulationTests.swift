@@ -11,7 +11,7 @@ import Testing
 
     @Test("Trials of settings keep their guarantees under simulated faults")
     func promises() {
-        let report = sweep().run(1...3)
+        let report = sweep().run(1...24)
         #expect(report.failures.isEmpty)
         for tally in ["candidates used", "trials passed"] { #expect(report.tallies[tally, default: 0] > 0) }
     }

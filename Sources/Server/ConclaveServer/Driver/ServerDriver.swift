@@ -287,11 +287,6 @@ final class ServerDriver {
         }
         for action in taken.clients { perform(action) }
         for id in taken.flushable { flush(id) }
-        // The leader's client waits for its reply, while followers rarely wait for the COMMIT. Only one client goes
-        // first, so that a thousand watch events cannot delay the other servers.
-        if taken.storage.isEmpty, !taken.actions.isEmpty, let first = taken.flushable.first {
-            connections[first]?.connection.flush()
-        }
         if !taken.audit.isEmpty { audit?.record(taken.audit, at: SystemClock.wallTime()) }
         return !taken.actions.isEmpty || !taken.clients.isEmpty || !taken.flushable.isEmpty
     }

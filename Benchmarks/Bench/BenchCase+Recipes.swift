@@ -18,9 +18,11 @@ extension BenchCase {
             ) { target in
                 let folder = "/conclave-bench-\(getpid())-\(name)-\(target.repetition)"
                 let before = (target.group.processes?.processorSeconds(), Generator.processorSeconds())
+                // Beside Apache, chance must not decide which side writes through a follower.
+                let servers = target.arguments.rival == .apache ? "\(try target.loadAddress())" : target.group.hosts
                 let figure = try await recipe.run(
                     RecipeEnvironment(
-                        servers: target.group.hosts, seconds: target.arguments.measuredSeconds, folder: folder))
+                        servers: servers, seconds: target.arguments.measuredSeconds, folder: folder))
                 var details = figure.details
                 // These processor times cover the whole case, including its setup. They show what share of the work the
                 // clients do.

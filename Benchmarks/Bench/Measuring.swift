@@ -99,6 +99,8 @@ struct Measuring {
             guard let sample = try? await limited({ try await one.run(target) }),
                 let value = Figure.median(sample.values)
             else { return }
+            // Apache would otherwise be measured on a larger tree than Conclave.
+            Remote.clear(group.hosts)
             warmUp.record(one.moreIsBetter ? value : 1 / value, at: (.now - start) / .seconds(1))
             if warmUp.isOver { break }
         }

@@ -125,11 +125,14 @@ def measure(name: str, hosts: str, seconds: float) -> None:
         members = clients(count)
         for turn in range(11):
             path, start = f"{FOLDER}/barrier-{turn}", threading.Event()
+            inside = threading.Barrier(count)
 
             def pass_(client):
                 barrier = DoubleBarrier(client, path, count)
                 start.wait()
                 barrier.enter()
+                # kazoo's enter() waits for ever if another member has already left and deleted the node `ready`.
+                inside.wait()
                 barrier.leave()
             threads = [threading.Thread(target=pass_, args=(client,)) for client in members]
             for thread in threads:
@@ -145,7 +148,7 @@ def measure(name: str, hosts: str, seconds: float) -> None:
         tell(rate([lambda: queue.put(bytes(100))]), "/s")
     elif name == "queue-take":
         queue = Queue(clients(1)[0], FOLDER + "/queue")
-        count = int(1_000 * seconds)
+        count = int(2_000 * seconds)
         for _ in range(count):
             queue.put(bytes(100))
         begin = time.monotonic()

@@ -1,10 +1,11 @@
 """The programs that measure a load. Each prints one line `NAME VALUE UNIT` for a measurement."""
 
+import os
 import select
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import IO
 
 
@@ -59,7 +60,9 @@ class Rival:
     def measure(self, load: str, hosts: str, limit: float) -> tuple[float, str]:
         process, errors = self.running = self.running or self.start()
         assert process.stdin and process.stdout
-        print(load, hosts, self.seconds, file=process.stdin, flush=True)
+        # A program that has died is reported below, when its output ends.
+        with suppress(BrokenPipeError):
+            os.write(process.stdin.fileno(), f"{load} {hosts} {self.seconds}\n".encode())
         if not select.select([process.stdout], [], [], limit)[0]:
             problem = f"no result within {limit:g} s"
         elif line := process.stdout.readline():

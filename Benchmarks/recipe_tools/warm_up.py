@@ -9,12 +9,14 @@ JAVA_SECONDS = 10
 LIMIT_SECONDS = 120
 #: A smaller gain counts as noise.
 GAIN = 1.05
+#: Fewer runs cannot tell a trend from noise.
+LEAST_RUNS = 4
 
 
 def is_rising(scores: Sequence[float]) -> bool:
     """Whether the best run of the later half beats that of the earlier half. A higher score is better."""
     half = len(scores) // 2
-    return half == 0 or max(scores[half:]) > GAIN * max(scores[:half])
+    return len(scores) < LEAST_RUNS or max(scores[half:]) > GAIN * max(scores[:half])
 
 
 def warm_up(score: Callable[[], float], least_seconds: float, is_doubled: bool) -> tuple[float, bool]:

@@ -8,6 +8,8 @@ package struct WarmUp {
     package static let limitSeconds = 120.0
     /// A smaller gain counts as noise.
     private static let gain = 1.05
+    /// Fewer runs cannot tell a trend from noise.
+    private static let leastRuns = 4
 
     private let leastSeconds: Double
     private let isDoubled: Bool
@@ -24,7 +26,8 @@ package struct WarmUp {
 
     package var isRising: Bool {
         let half = scores.count / 2
-        guard let earlier = scores[..<half].max(), let later = scores[half...].max() else { return true }
+        guard scores.count >= Self.leastRuns, let earlier = scores[..<half].max(), let later = scores[half...].max()
+        else { return true }
         return later > Self.gain * earlier
     }
 

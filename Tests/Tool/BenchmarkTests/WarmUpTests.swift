@@ -15,6 +15,13 @@ struct WarmUpTests {
         #expect(warmUp { _ in 1_000 }.seconds == 10)
     }
 
+    @Test("Slow runs are repeated four times, although the least time has passed after the first")
+    func slowRuns() {
+        var warmUp = WarmUp(leastSeconds: WarmUp.javaSeconds, isDoubled: false)
+        while !warmUp.isOver { warmUp.record(1_000, at: warmUp.seconds + 12) }
+        #expect(warmUp.seconds == 48)
+    }
+
     @Test("A rate that rises for 20 s is measured only after it has stayed level for as long again")
     func rising() {
         let found = warmUp { min($0, 20) }

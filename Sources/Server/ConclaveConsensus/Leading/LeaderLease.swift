@@ -59,6 +59,15 @@ struct LeaderLease: Sendable {
         return now >= nextPing
     }
 
+    /// Schedules a ping that follows all packets sent until `now`, without the usual interval after the last ping.
+    /// - Returns: the time that ``followedAt`` reaches when a quorum has answered that ping.
+    mutating func confirmPackets(now: Instant) -> Instant {
+        // A PING that has already left at this instant precedes the packets, and so proves nothing.
+        let sent = max(now, Instant(nanoseconds: lastPing.nanoseconds + 1))
+        nextPing = min(nextPing, sent)
+        return sent
+    }
+
     /// Schedules pings so that the lease covers `now` and is renewed for a while. Returns whether to ping immediately.
     mutating func extend(now: Instant) -> Bool {
         wantedUntil = now.advanced(byMilliseconds: Self.wantedMilliseconds)

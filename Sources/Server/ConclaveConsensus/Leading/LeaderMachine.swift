@@ -759,8 +759,7 @@ package struct LeaderMachine: Sendable {
         moves.moved()
         learners.announce(SessionMove(count: moves.count, session: session), owner: link, into: &actions)
         removeClosedLearners()
-        // A PING that has already left at this instant precedes the notice, and so proves nothing.
-        return max(now, Instant(nanoseconds: lease.lastPing.nanoseconds + 1))
+        return lease.confirmPackets(now: now)
     }
 
     /// Handles a sync that a learner has forwarded. The reply goes after the COMMIT of `last` and before the next

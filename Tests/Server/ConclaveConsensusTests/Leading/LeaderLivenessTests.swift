@@ -30,6 +30,18 @@ struct LeaderLivenessTests {
 
     // MARK: Whether it still leads
 
+    @Test("A session that has moved does not wait for the interval between pings")
+    func pingAfterMove() throws {
+        var leader = try LeaderHarness(voters: [1, 2, 3]) { $0.disableHeartbeatsAndLeases() }
+        let link = leader.lead(with: [2])[0]
+        leader.perform { $0.confirm(now: $1) }
+        leader.advance(milliseconds: 1)
+        _ = leader.sent(link)
+        leader.perform { _ = $0.moved(SessionID(rawValue: 7), to: nil, now: $1) }
+        leader.perform { $0.confirm(now: $1) }
+        #expect(leader.sent(link).last?.kind == .ping)
+    }
+
     @Test("A leader counts as confirmed as of the send time of the latest ping that a quorum has answered")
     func followed() throws {
         // Heartbeats would hide the timing of the other pings.

@@ -17,12 +17,12 @@ struct PlantedTable {
     /// The runs that find the rarest bugs, which are tried first to save minutes. If a change makes such a run miss its
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
-        "takesFailedSyncForDone": 124, "electsTheStale": 72, "overstaysLease": 247, "votesWithEmptyDisk": 48,
-        "revivesSessions": 95, "removesByName": 44, "closesBeforeRepairs": 132, "countsRefusals": 267,
-        "handsOnGaps": 182, "keepsAfterMissedMoves": 34,
+        "takesFailedSyncForDone": 268, "electsTheStale": 72, "overstaysLease": 247, "votesWithEmptyDisk": 48,
+        "revivesSessions": 95, "removesByName": 43, "closesBeforeRepairs": 132, "countsRefusals": 7,
+        "handsOnGaps": 719, "keepsAfterMissedMoves": 34,
     ]
     /// The known runs with `--services`, where a bug can have the same name as one of the cluster's.
-    private static let knownServiceRuns: [String: UInt64] = ["tellsLongerTimeout": 727]
+    private static let knownServiceRuns: [String: UInt64] = ["tellsLongerTimeout": 207]
 
     let arguments: SimulateArguments
     private let bugs: [String]
@@ -62,6 +62,7 @@ struct PlantedTable {
         arguments.planted = bug
         if PlantedBug(rawValue: bug) == .handsOnGaps {
             // This bug needs several servers to have been away, one after another, while the others went on.
+            arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.absences]
             arguments.servers = 5
         }

@@ -18,7 +18,7 @@ import Testing
 
     @Test("The simulator finds trials whose writes check no version")
     func found() throws {
-        let failure = sweep(planted: .writesBlindly).run(1...100, stopsAtFailure: true).failures.first
+        let failure = sweep(planted: .writesBlindly).run(1...1_000, stopsAtFailure: true).failures.first
         #expect("\(try #require(failure?.violation))".contains("trials:"))
     }
 }

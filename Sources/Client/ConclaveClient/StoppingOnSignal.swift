@@ -18,7 +18,8 @@ import ConclaveSystem
 /// signal by returning without running its body. Each signal is reported once: a call after that runs its body again.
 ///
 /// The call replaces the process's handlers of these two signals, and restores them before it returns. Omit
-/// `stopsOnSignal` if another package, such as swift-service-lifecycle, handles them.
+/// `stopsOnSignal` if another package, such as swift-service-lifecycle, handles them. The call writes a warning to
+/// standard error if it finds another handler of SIGTERM.
 ///
 /// - Parameters:
 ///   - servers: a connect string, see ``ZooKeeperClient/connect(to:options:)``.
@@ -51,6 +52,7 @@ public func withEnsembleClient(
 ///
 /// Do not call this function inside `stopsOnSignal: true`, because the same signal then cancels the running work. Do not
 /// call it beside Hummingbird, Vapor or swift-service-lifecycle either, because they handle the signals themselves.
+/// The call writes a warning to standard error if it finds another handler of SIGTERM.
 ///
 /// The call replaces the process's handlers of the two signals. If all waits are cancelled before a signal arrives, the
 /// former handlers are restored.
@@ -69,13 +71,25 @@ public func withEnsembleClient(
     }
     // After a signal the handlers stay, because a repetition of that signal must not kill the work that is finishing.
     defer { if request.value == nil { ShutdownSignals.stopListening(leavingRequestPending: false) } }
+    async let _ = warnOfOtherHandler()
     _ = try await request.wait()
+}
+
+/// Warns when it finds that other code handles SIGTERM too. A web framework often takes the signal only after the
+/// recipes have started, so the call runs until it is cancelled.
+private func warnOfOtherHandler() async throws {
+    try await ShutdownSignals.waitForOtherHandler()
+    let message =
+        "other code in this process handles or ignores SIGTERM, so the signal may stop only a part of the service; "
+        + "beside Hummingbird, Vapor or swift-service-lifecycle, use neither waitForShutdownSignal nor stopsOnSignal"
+    WarningLog.standardError.write(.warning, topic: message, message)
 }
 
 /// Runs `body`, and cancels it on SIGTERM or SIGINT. A cancellation that a signal has caused is not thrown.
 package func runUntilSignal(_ body: () async throws -> Void) async throws {
     let request = try ShutdownSignals.listen()
     do {
+        async let _ = warnOfOtherHandler()
         try await runUntilStopped(by: request, body)
     } catch {
         // A caller that gets an error cannot tell that a signal has arrived, and may start the service again.

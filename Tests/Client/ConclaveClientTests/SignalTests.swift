@@ -1,5 +1,7 @@
 import ConclaveClient
+import ConclaveSystem
 import Foundation
+import Synchronization
 import TestLanes
 import Testing
 
@@ -138,6 +140,59 @@ struct SignalTests {
                 try await until { Task.isCancelled }
             }
         }
+    }
+
+    /// Takes SIGTERM as Vapor does.
+    private static func takeSignal() -> any DispatchSourceSignal {
+        let source = DispatchSource.makeSignalSource(signal: SIGTERM)
+        source.resume()
+        signal(SIGTERM, SIG_IGN)
+        return source
+    }
+
+    private static func warnings(in result: ExitTest.Result?) -> Int? {
+        result.map { String(decoding: $0.standardErrorContent, as: UTF8.self).ranges(of: "ignores SIGTERM").count }
+    }
+
+    @Test("Calls that find another handler of SIGTERM warn once")
+    func earlierHandler() async {
+        let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            signal(SIGTERM) { _ in }
+            for _ in 0..<2 { try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in } }
+        }
+        #expect(Self.warnings(in: result) == 1)
+    }
+
+    @Test("A wait for a shutdown warns when a web framework takes SIGTERM later")
+    func laterHandler() async {
+        await #expect(processExitsWith: .success) {
+            let errors = Pipe()
+            StandardError.replacement.withLock { [output = errors.fileHandleForWriting.fileDescriptor] in
+                $0 = FileDescriptor(rawValue: output)
+            }
+            async let _ = waitForShutdownSignal()
+            try await Self.untilHandled()
+            // This returns only when the first listener has noted its handler.
+            _ = try ShutdownSignals.listen()
+            let source = Self.takeSignal()
+            defer { source.cancel() }
+            var reader = pollfd(fd: errors.fileHandleForReading.fileDescriptor, events: Int16(POLLIN), revents: 0)
+            try await until { poll(&reader, 1, 0) > 0 }
+            let warning = String(decoding: errors.fileHandleForReading.availableData, as: UTF8.self)
+            #expect(warning.contains("ignores SIGTERM"))
+        }
+    }
+
+    @Test("Nested and repeated calls do not take the library's own handler for another one")
+    func noOtherHandler() async {
+        let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            for _ in 0..<2 {
+                try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in
+                    try await withEnsembleClient(connectingTo: Self.servers, stopsOnSignal: true) { _ in }
+                }
+            }
+        }
+        #expect(Self.warnings(in: result) == 0)
     }
 
     @Test("A repeated SIGTERM kills a service that ignores its cancellation")

@@ -147,8 +147,13 @@ package enum Signals {
     }
 
     private static func isIgnored(_ signal: Signal) -> Bool {
+        handlerAddress(of: signal) == unsafeBitCast(SIG_IGN, to: Int.self)
+    }
+
+    /// The address of a signal's handler, which is 0 for the default action. Swift cannot compare function pointers.
+    static func handlerAddress(of signal: Signal) -> Int {
         var action = sigaction()
-        guard sigaction(signal.rawValue, nil, &action) == 0 else { return false }
+        guard sigaction(signal.rawValue, nil, &action) == 0 else { return 0 }
         #if canImport(Darwin)
         let handler = action.__sigaction_u.__sa_handler
         #elseif canImport(Glibc)
@@ -156,8 +161,7 @@ package enum Signals {
         #else
         let handler = action.__sa_handler.sa_handler
         #endif
-        // Swift cannot compare function pointers, so compare their bit patterns.
-        return unsafeBitCast(handler, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+        return unsafeBitCast(handler, to: Int.self)
     }
 
     private static let handlers = Mutex<[Signal: @Sendable (Signal, Bool) -> Void]>([:])

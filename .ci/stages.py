@@ -61,6 +61,10 @@ SWEEP_PARTS = 5
 # `sync` writes out what the builds have left in the page cache, because the servers' own syncs would wait behind it.
 INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
 
+#: The checks beside the last release compare with an optimised build of this commit, which is made in this folder.
+LAST_RELEASE = "bb47b5ed"
+LAST_RELEASE_FOLDER = f".build/optimised-{LAST_RELEASE}"
+
 STAGES = [
     Stage("scripts", "quick", "the linters of Python, shell, the workflow and the console, and the tests of this runner", [
         f".ci/linter ruff check --no-cache {TYPED_PYTHON} {TEST_PYTHON}",
@@ -254,6 +258,34 @@ STAGES = [
         "git cat-file -e 272c13c || { echo 'This stage needs the history: run git fetch --unshallow.'; exit 1; }",
         f"{INTEROP} Tests/Interop/run --jobs 2 --part slow",
     ], needs=["build", "release"], limit_minutes=45),
+    Stage("mixed-ensembles", "deep", "further ensembles with Apache's servers survive partitions, kills and restarts", [
+        (f"{INTEROP} Tests/Interop/run --no-skips --jobs 3 partition quorum failover tls-mixed-rolling sasl-mixed-rolling "
+         "modes-readonly admin-apache backup-quorum-apache mirror-apache"),
+    ], needs=["release"], limit_minutes=45),
+    Stage("logins", "deep", "clients log in through a real Kerberos KDC, and kazoo's tests of TLS and SASL pass", [
+        f"{INTEROP} Tests/Interop/run --no-skips --jobs 2 kerberos suite-kazoo",
+    ], needs=["build", "release"]),
+    Stage("console", "deep", "a browser opens every view of the console, and other sites cannot use it", [
+        f"{INTEROP} Tests/Interop/run --no-skips console-views console-foreign",
+    ], needs=["release"]),
+    Stage("large", "deep", "a million nodes delay no client, and 10,000 clients with TLS return at once", [
+        f"{INTEROP} Tests/Interop/run --no-skips wide admin-large recipes-million search-million hostile-tls-rush",
+    ], needs=["release"]),
+    Stage("endurance", "deep", "a disk stalls for a minute, a member restarts 500 times, and no alert fires needlessly", [
+        f"{INTEROP} Tests/Interop/run --no-skips peers-disk-minute restarts-500 alerts-ten-minutes",
+    ], needs=["release"], limit_minutes=60),
+    Stage("applications", "deep", "ClickHouse, Patroni, Spark, Flink and Hadoop keep working while servers are killed", [
+        f"{INTEROP} Tests/Interop/run --no-skips program",
+    ], needs=["release"]),
+    Stage("last-release", "deep", "this build fails over as fast as the last release, and keeps up with it in overload", [
+        (f"mkdir -p {LAST_RELEASE_FOLDER}; git archive {LAST_RELEASE} | tar -x -C {LAST_RELEASE_FOLDER}; "
+         "CONCLAVE_BUILD_ONLY=conclave,recipe-load "
+         f".ci/fast-malloc swift build -c release -debug-info-format none --package-path {LAST_RELEASE_FOLDER}"),
+        f"{INTEROP} INTEROP_BEFORE=$PWD/{LAST_RELEASE_FOLDER}/.build/release Tests/Interop/run --no-skips before",
+    ], needs=["release"], limit_minutes=60),
+    Stage("fuzz", "deep", "libFuzzer tries the parsers of certificates, key stores, logins and HTTP for two minutes", [
+        "Tests/Fuzz/run 120",
+    ]),
 ]
 
 if __name__ == "__main__":

@@ -1,10 +1,14 @@
-"""Runs the stage runner as a process, on small stages in a temporary repository."""
+"""Tests the stage runner on small stages in a temporary repository, and checks that the real stages omit no check."""
 import os
+import re
 import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+import stages
 
 PROGRAM = """
 import os
@@ -130,6 +134,23 @@ class StageRunnerTests(unittest.TestCase):
         command = "git init .build/other; cd .build/other; touch file; git add file"
         status, _ = self.run_stages("lint", DO_lint=command, GIT_DIR=str(index.parent), GIT_INDEX_FILE=str(index))
         self.assertEqual((status, index.exists()), (0, False))
+
+
+class CoverageTests(unittest.TestCase):
+    @staticmethod
+    def listed(arguments):
+        """The names of the checks with real processes that these arguments select. No arguments select all."""
+        words = [stages.ROOT / "Tests/Interop/run", "--list", *arguments.split()]
+        output = subprocess.run(words, stdout=subprocess.PIPE, text=True, timeout=600, check=True).stdout
+        return {line.split()[0] for line in output.splitlines()}
+
+    def test_every_check_with_real_processes_runs_in_a_stage(self):
+        commands = "\n".join(command for stage in stages.STAGES for command in stage.commands)
+        checks = self.listed("")
+        with ThreadPoolExecutor(2) as pool:
+            staged = set().union(*pool.map(self.listed, re.findall(r"Tests/Interop/run ([^\n;]+)", commands)))
+        self.assertTrue(checks)
+        self.assertEqual(checks - staged, set(), "Add these checks to a stage in .ci/stages.py.")
 
 
 if __name__ == "__main__":

@@ -60,7 +60,8 @@ def with_releases(checks, version):
 def main():
     parser = argparse.ArgumentParser(prog="run", description=__doc__)
     parser.add_argument("checks", nargs="*", help="names of checks, or beginnings of names; none: all")
-    parser.add_argument("--list", action="store_true", help="say what there is")
+    parser.add_argument("--list", action="store_true", help="describe the selected checks, or all of them, and run none")
+    parser.add_argument("--no-skips", action="store_true", help="fail if a check is skipped")
     parser.add_argument("--long", action="store_true", help="everything, more often and longer")
     parser.add_argument("--part", choices=("fast", "slow"), help="only the checks of .ci/run's gate, or only the others")
     parser.add_argument("--apache", choices=releases.RELEASES, metavar="VERSION",
@@ -76,10 +77,6 @@ def main():
     checks = all_checks()
     if options.part:
         checks = [check for check in checks if (Trait.SLOW in check.traits) == (options.part == "slow")]
-    if options.list:
-        for check in checks:
-            print(f"{check.name:24} {check.text}{' (--long)' if check.is_long else ''}")
-        return 0
     if options.checks:
         for wanted in options.checks:
             if not any(check.name == wanted or check.name.startswith(wanted + "-") for check in checks):
@@ -87,8 +84,12 @@ def main():
                 return 2
         checks = [check for check in checks
                   if any(check.name == wanted or check.name.startswith(wanted + "-") for wanted in options.checks)]
-    elif not options.long and not options.only:
+    elif not (options.long or options.only or options.list and not options.part):
         checks = [check for check in checks if not check.is_long]
+    if options.list:
+        for check in checks:
+            print(f"{check.name:24} {check.text}{' (--long)' if check.is_long else ''}")
+        return 0
     if options.only:
         # A check that runs beside others measures no time, and ends before the optimising compiler has paid off.
         harness.jit_level = 1
@@ -128,7 +129,7 @@ def main():
     if counts["skip"]:
         summary += f", {counts['skip']} skipped"
     print(f"{summary} ({time.monotonic() - begin:.0f} s)")
-    return 1 if counts["FAIL"] or not counts["pass"] else 0
+    return 1 if counts["FAIL"] or not counts["pass"] or options.no_skips and counts["skip"] else 0
 
 
 OUTCOMES = ("pass", "FAIL", "skip")

@@ -149,7 +149,8 @@ struct ReadProcessor: Sendable {
         case .getEphemerals(let prefix):
             var paths = tree.ephemerals(of: request.session)
             connections.budget.spend(paths.count * TurnBudget.ephemeral)
-            if let prefix, prefix != .root, !prefix.utf8.allSatisfy({ $0 <= UInt8(ascii: " ") }) {
+            // Apache's server ignores spaces and control characters when it tests for an empty prefix or the root.
+            if let prefix, !NodePath.root.utf8.starts(with: prefix.utf8.lazy.filter { $0 > UInt8(ascii: " ") }) {
                 paths = paths.filter { $0.utf8.starts(with: prefix.utf8) }
             }
             connections.reply(to: request) { $0.writePaths(paths) }

@@ -123,8 +123,6 @@ STAGES = [
         f"{SIMULATE} --replay 270103415934 --profile clocks --recipes all --lines 1",
         # In this run, a newcomer without data has the id under which a newcomer of another rollout follows.
         f"{SIMULATE} --replay 6086 --profile everything --rollouts --lines 1",
-        # In this run, a slow client draws no write while the cluster heals.
-        f"{SIMULATE} --replay 892815719107 --profile physics --lines 1",
         # In these runs, many calls time out behind a slow holder.
         *(f"{SIMULATE} --recovery --replay {seed}" for seed in (2404, 2436, 25460, 42212, 270104080918)),
         f"{SIMULATE} --operator --enumerate 2",

@@ -11,10 +11,6 @@ extension WorkloadClient {
         switch ending {
         case .not:
             guard !isReleased else { return }
-            if Self.mustWrite(world) {
-                if asked.isEmpty { submit(.set("/p0", value: value(&world), version: -1), watches: false, &world) }
-                return
-            }
             if world.now >= sessionEndsAt {
                 world.observe(.released(session))
                 isReleased = true
@@ -46,13 +42,6 @@ extension WorkloadClient {
     private static func onlyReads(_ world: borrowing World) -> Bool {
         ClusterOptions.triesLeases(world.options) && world.process != world.options.servers
             && world.time < world.options.safetyMilliseconds * 1_000_000
-    }
-
-    /// Whether half of the time for healing has passed in a run with ``Physics``. The clients of such a run are so slow
-    /// that one may never draw a write, and the cluster must not be blamed for that.
-    private static func mustWrite(_ world: borrowing World) -> Bool {
-        world.options.physics != nil
-            && world.time > (world.options.safetyMilliseconds + world.options.healingMilliseconds / 2) * 1_000_000
     }
 
     private mutating func value(_ world: inout World) -> Int64 {

@@ -99,9 +99,6 @@ def tolerated_table():
         Tolerated("3.8.0 counts the root among its own descendants when it is asked for by the empty path; ours does not",
                   lambda request, apache, ours: request.operation == GET_ALL_CHILDREN_NUMBER and request.text.endswith("''")
                   and both_replied(apache, ours) and apache[:4] == ours[:4] and apache[4][0] == ours[4][0] + 1),
-        Tolerated("Apache's servers close the connection at a transaction above jute.maxbuffer; ours refuses the request",
-                  lambda request, apache, ours: request.operation == MULTI and 8 + len(request.body) > 0xFFFFF
-                  and apache == ("closed",) and ours[0] == "reply" and ours[3] == -8),
         Tolerated("3.8.0 forgets the connection of a session when an earlier one of the same session is torn down "
                   "late; it then leaves it open when the session moves",
                   lambda request, apache, ours: request.operation == "moved" and ours == (True,)),

@@ -141,10 +141,6 @@ REFUSALS = {
 }
 
 
-def refusals(case):
-    return {name for name, applies in REFUSALS.items() if applies(case)}
-
-
 # Changes of the clocks.
 
 def is_fixed(case):
@@ -185,8 +181,6 @@ def class_of_time(case, moment, is_ours):
             return "a fixed time with seconds: cronsim leaves it out or repeats it when the clocks change"
         if not is_ours and not shown and moment == change and shift > 0:
             return "the clocks leave out midnight: cronsim gives it all the same"
-        if is_ours and not shown and shift > 0 and moment < change + 3_600:
-            return "the clocks leave out midnight: cronsim steps over the first hour of that day"
         if is_ours and (shift % 3_600 or shown % 3_600):
             return "the clocks change by half an hour or within an hour: cronsim steps over times of that day"
     return None
@@ -218,15 +212,12 @@ def classes_of_clocks(case, found, wanted):
 
 def explain(case, found):
     """The classes that make cronsim's answer into ours; none if they do not."""
-    if found is None and (names := refusals(case)):
-        return names
+    if found is None:
+        return {name for name, applies in REFUSALS.items() if applies(case)}
     names, case = set(), case._replace(expression=" ".join(case.expression.lower().split()))
     for name, respell in SPELLINGS.items():
         if (expression := respell(case.expression)) != case.expression:
             names, case = names | {name}, case._replace(expression=expression)
-    if found is None:
-        # A day can fail to come only in Conclave's reading of a spelling, such as 2-2/2 for February alone.
-        return names | reasons if (reasons := refusals(case)) else set()
     wanted = referee(case)
     if found == wanted:
         return names

@@ -149,8 +149,7 @@ struct ReadProcessor: Sendable {
         case .getEphemerals(let prefix):
             var paths = tree.ephemerals(of: request.session)
             connections.budget.spend(paths.count * TurnBudget.ephemeral)
-            // Apache's server ignores spaces and control characters when it tests for an empty prefix or the root.
-            if let prefix, !NodePath.root.utf8.starts(with: prefix.utf8.lazy.filter { $0 > UInt8(ascii: " ") }) {
+            if let prefix, !Self.matchesAllPaths(prefix) {
                 paths = paths.filter { $0.utf8.starts(with: prefix.utf8) }
             }
             connections.reply(to: request) { $0.writePaths(paths) }
@@ -243,5 +242,12 @@ struct ReadProcessor: Sendable {
     private func maySee(_ acl: [ACL]?, _ identities: @autoclosure () -> [Identity]) -> Bool {
         guard let acl, !options.skipACL, options.checksReadOnEvents else { return true }
         return AccessControl.isAllowed(.read, by: acl, identities: identities())
+    }
+
+    /// Whether a prefix of `getEphemerals` is empty or the root. As on Apache's server, this test ignores spaces and
+    /// control characters.
+    private static func matchesAllPaths(_ prefix: NodePath) -> Bool {
+        let visible = prefix.utf8.filter { $0 > UInt8(ascii: " ") }
+        return visible.isEmpty || visible.elementsEqual("/".utf8)
     }
 }

@@ -1,10 +1,10 @@
 /// The version information that the tool, the servers and the packages all use.
 package enum Release {
     /// The version number, which must match `CHANGELOG.md` and the Git tag.
-    package static let version = "0.3.0"
+    package static let version = "0.4.0"
     /// The date of this version, which is provisional until the version is tagged. It is shown wherever Apache
     /// ZooKeeper's servers show their build date.
-    package static let day = CalendarDay(year: 2027, month: 1, day: 3)
+    package static let day = CalendarDay(year: 2027, month: 1, day: 5)
     /// ``day`` in the form `2027-01-31`.
     package static let date = "\(day.year)" + [day.month, day.day].map { ($0 < 10 ? "-0" : "-") + "\($0)" }.joined()
 }

@@ -144,7 +144,8 @@ STAGES = [
         # The package shares this one's build folder, where the modules that it needs are already compiled. SwiftPM
         # would take the other package's build plan for its own, so none may be left, before or after.
         ("trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; export CONCLAVE_HUMMINGBIRD=1; "
-         f".ci/fast-malloc swift build --build-tests {INTEGRATIONS}; swift test --skip-build {INTEGRATIONS}"),
+         f".ci/fast-malloc swift build --build-tests {INTEGRATIONS}; swift test --skip-build {INTEGRATIONS}; "
+         f"CONCLAVE_MAIN_ACTOR=1 .ci/fast-malloc swift build {INTEGRATIONS}"),
     ], needs=["build"]),
     Stage("service-bugs", "deep", "a user's test finds the bugs planted in a service, and accepts the correct service", [
         f"{PLANTED_SERVICE}/rates",

@@ -10,6 +10,12 @@ let language: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
 let strict = language + warnings
+// Users copy the services and adapters, so these must compile with the settings of a new package or, on request, with
+// those of a new Xcode project.
+let xcode: [SwiftSetting] = [
+    .defaultIsolation(MainActor.self), .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+]
+let usual = warnings + (Context.environment["CONCLAVE_MAIN_ACTOR"] == "1" ? xcode : [])
 
 // Hummingbird takes minutes to compile, so its service and that service's tests are built only on request.
 let hasHummingbird = Context.environment["CONCLAVE_HUMMINGBIRD"] == "1"
@@ -40,7 +46,7 @@ let package = Package(
                 .product(name: "Tracing", package: "swift-distributed-tracing"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
-            path: "Sources", exclude: ["Bank", "Shop"], swiftSettings: strict),
+            path: "Sources", exclude: ["Bank", "Shop"], swiftSettings: usual),
         // The manual's service. Its adapters are links, where a user has copies.
         .executableTarget(
             name: "Shop",
@@ -51,7 +57,7 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
             ],
-            swiftSettings: strict),
+            swiftSettings: usual),
         .systemLibrary(name: "CSQLite", path: "SQLite"),
         .testTarget(
             name: "WorkerTests",
@@ -78,6 +84,5 @@ if hasHummingbird {
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            // The service has the language settings of a new package, as a user's service would.
-            swiftSettings: warnings))
+            swiftSettings: usual))
 }

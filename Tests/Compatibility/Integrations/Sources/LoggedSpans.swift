@@ -3,7 +3,7 @@ import Logging
 import Tracing
 
 /// Stands for a tracing backend, such as an exporter for OpenTelemetry: logs each span when it has ended.
-struct LoggedSpans: Tracer {
+nonisolated struct LoggedSpans: Tracer {
     let logger: Logger
     private let ids = InMemoryTracer.IDGenerator.incrementing
 

@@ -8,10 +8,10 @@ import Tracing
 import UnixSignals
 
 /// What is to be done, kept at `/shop/plan`.
-struct Plan: Codable, ConfigurationValue { let task: String }
+nonisolated struct Plan: Codable, ConfigurationValue { let task: String }
 
 /// Start several: the elected one carries out the plan, and again whenever a new one is published.
-@main struct Worker: Service {
+@main nonisolated struct Worker: Service {
     let ensemble: EnsembleClient
     let name: String
     let logger: Logger

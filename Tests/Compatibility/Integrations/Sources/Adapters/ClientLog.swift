@@ -3,7 +3,7 @@ import Logging
 import Recipes
 
 /// The log of a client, set as `options.instruments`.
-struct ClientLog: ClientInstruments {
+nonisolated struct ClientLog: ClientInstruments {
     let logger: Logger
 
     func happened(_ event: ClientEvent) {
@@ -22,13 +22,13 @@ struct ClientLog: ClientInstruments {
     }
 }
 
-extension Logger {
+nonisolated extension Logger {
     /// The log of a server inside the process: `configuration.onEvent = logger.log`.
     func log(_ event: ServerEvent) {
         log(level: Level(event.level), "\(event)", metadata: ["event": "\(event.kind.rawValue)"])
     }
 }
 
-extension Logger.Level {
+nonisolated extension Logger.Level {
     init(_ level: EventLevel) { self = Self(rawValue: level.rawValue) ?? .info }
 }

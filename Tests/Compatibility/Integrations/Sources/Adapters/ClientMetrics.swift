@@ -3,7 +3,7 @@ import Metrics
 import Recipes
 
 /// The metrics of a client, set as `options.instruments`.
-struct ClientMetrics: ClientInstruments {
+nonisolated struct ClientMetrics: ClientInstruments {
     func happened(_ event: ClientEvent) {
         Counter(label: "conclave.session.events", dimensions: [("event", event.kind.rawValue)]).increment()
     }

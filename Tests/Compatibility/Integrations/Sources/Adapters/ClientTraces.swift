@@ -3,7 +3,7 @@ import Recipes
 import Tracing
 
 /// The spans of a client, set as `options.instruments`. They are children of the span in which the program calls.
-struct ClientTraces: ClientInstruments {
+nonisolated struct ClientTraces: ClientInstruments {
     func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)? {
         let span = startSpan(call.name, ofKind: .client)
         span.attributes["conclave.path"] = call.path
@@ -21,7 +21,7 @@ struct ClientTraces: ClientInstruments {
     }
 }
 
-extension Span {
+nonisolated extension Span {
     fileprivate func fail(with error: any Error) {
         recordError(error)
         setStatus(SpanStatus(code: .error))

@@ -7,7 +7,7 @@ import Synchronization
 /// The key `http.port` is that of the set. Text and bytes are read as they are, everything else as JSON.
 ///
 /// It follows the set while it runs as a service, and keeps the last version during an outage. No value counts as secret.
-final class ConfigurationSetProvider: ConfigProvider, Service {
+nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
     struct Version: ConfigSnapshot {
         let providerName = "ConfigurationSet"
         let values: ConfigurationSnapshot?
@@ -32,6 +32,9 @@ final class ConfigurationSetProvider: ConfigProvider, Service {
             }
         }
     }
+
+    typealias Handler<Element: Sendable, Return: ~Copyable> =
+        nonisolated(nonsending) (ConfigUpdatesAsyncSequence<Element, Never>) async throws -> Return
 
     /// Is told the version before, if there is one for it, and the new one.
     private typealias Watcher = @Sendable (Version?, Version) -> Void
@@ -67,9 +70,9 @@ final class ConfigurationSetProvider: ConfigProvider, Service {
         try await Version(values: set.current(consistency: .latest)).value(forKey: key, type: type)
     }
 
-    func watchValue<Return: ~Copyable>(
+    nonisolated(nonsending) func watchValue<Return: ~Copyable>(
         forKey key: AbsoluteConfigKey, type: ConfigType,
-        updatesHandler: (ConfigUpdatesAsyncSequence<Result<LookupResult, any Error>, Never>) async throws -> Return
+        updatesHandler: Handler<Result<LookupResult, any Error>, Return>
     ) async throws -> Return {
         try await watch(updatesHandler) { old, new in
             let result = Result { try new.value(forKey: key, type: type) }
@@ -78,15 +81,15 @@ final class ConfigurationSetProvider: ConfigProvider, Service {
         }
     }
 
-    func watchSnapshot<Return: ~Copyable>(
-        updatesHandler: (ConfigUpdatesAsyncSequence<any ConfigSnapshot, Never>) async throws -> Return
+    nonisolated(nonsending) func watchSnapshot<Return: ~Copyable>(
+        updatesHandler: Handler<any ConfigSnapshot, Return>
     ) async throws -> Return {
         try await watch(updatesHandler) { _, new in new }
     }
 
     /// - Parameter change: `nil` if there is nothing new to tell.
-    private func watch<Element: Sendable, Return: ~Copyable>(
-        _ handler: (ConfigUpdatesAsyncSequence<Element, Never>) async throws -> Return,
+    nonisolated(nonsending) private func watch<Element: Sendable, Return: ~Copyable>(
+        _ handler: Handler<Element, Return>,
         change: @escaping @Sendable (Version?, Version) -> Element?
     ) async throws -> Return {
         let (stream, continuation) = AsyncStream<Element>.makeStream(bufferingPolicy: .bufferingNewest(1))

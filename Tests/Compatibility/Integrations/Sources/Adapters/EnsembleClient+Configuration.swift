@@ -2,7 +2,7 @@
 import Configuration
 import Recipes
 
-extension EnsembleClient {
+nonisolated extension EnsembleClient {
     /// A client as configured. With `config.scoped(to: "conclave")` the variable `CONCLAVE_SERVERS` has the connect string.
     convenience init(_ config: ConfigReader, instruments: (any ClientInstruments)? = nil) throws {
         var options = ZooKeeperClient.Options(config)
@@ -11,7 +11,7 @@ extension EnsembleClient {
     }
 }
 
-extension ZooKeeperClient.Options {
+nonisolated extension ZooKeeperClient.Options {
     /// What is not configured has its default. Times are in seconds.
     init(_ config: ConfigReader) {
         self.init()

@@ -3,14 +3,14 @@ import Logging
 import Recipes
 import ServiceLifecycle
 
-extension Logger: @retroactive ClientInstruments {
+nonisolated extension Logger: @retroactive ClientInstruments {
     public func happened(_ news: ClientEvent) { log(level: .init(rawValue: news.level.rawValue) ?? .info, "\(news)") }
     public func happened(_ news: RecipeEvent) { log(level: .init(rawValue: news.level.rawValue) ?? .info, "\(news)") }
 }
-extension EnsembleClient: @retroactive Service {
+nonisolated extension EnsembleClient: @retroactive Service {
     public func run() async throws { try await run(until: gracefulShutdown) }
 }
-struct RecipeService: Service {
+nonisolated struct RecipeService: Service {
     let call: @Sendable (_ end: @escaping @Sendable () async throws -> Void) async throws -> Void
     func run() async throws { try await call { try await gracefulShutdown() } }
 }

@@ -4,7 +4,7 @@ import Recipes
 import ServiceLifecycle
 
 /// An HTTP service with a lock for each account, a job that runs in one replica, and live settings.
-struct Bank<Settings: BankSettings> {
+nonisolated struct Bank<Settings: BankSettings> {
     let ensemble: EnsembleClient
     let settings: LiveConfiguration<Settings>
     let interest: Singleton
@@ -27,6 +27,7 @@ struct Bank<Settings: BankSettings> {
                 try await end()
             }
         }
+        // Services stop in reverse order, so the client stays open until the job has ended.
         application.addServices(ensemble, job)
         try await application.runService()
     }
@@ -64,10 +65,10 @@ struct Bank<Settings: BankSettings> {
 }
 
 /// Answers 503 during an outage, and 409 if a wait ran out because another request holds the lock.
-private struct CoordinationErrors: RouterMiddleware {
-    func handle(
+private nonisolated struct CoordinationErrors: RouterMiddleware {
+    @concurrent func handle(
         _ request: Request, context: BasicRequestContext,
-        next: (Request, BasicRequestContext) async throws -> Response
+        next: @concurrent (Request, BasicRequestContext) async throws -> Response
     ) async throws -> Response {
         do {
             return try await next(request, context)

@@ -2,12 +2,12 @@ import Hummingbird
 import Recipes
 
 /// What the routes need from the settings of any version.
-protocol BankSettings: ResponseCodable, ConfigurationValue {
+nonisolated protocol BankSettings: ResponseCodable, ConfigurationValue {
     init()
     var limit: Int { get set }
 }
 
-struct FirstSettings: BankSettings {
+nonisolated struct FirstSettings: BankSettings {
     struct Fees: Codable { var withdrawal = 1 }
 
     var limit = 100
@@ -15,7 +15,7 @@ struct FirstSettings: BankSettings {
 }
 
 /// The settings of the next release, which adds a field and a nested field.
-struct SecondSettings: BankSettings {
+nonisolated struct SecondSettings: BankSettings {
     struct Fees: Codable {
         var withdrawal = 1
         var transfer = 2

@@ -195,6 +195,7 @@ public class FileHandle: @unchecked Sendable {
     public static var standardOutput: FileHandle { fatalError() }
     public static var standardError: FileHandle { fatalError() }
     public static var nullDevice: FileHandle { fatalError() }
+    public var fileDescriptor: Int32 { fatalError() }
     public init?(forReadingAtPath: String) { fatalError() }
     public init?(forWritingAtPath: String) { fatalError() }
     public init(forReadingFrom: URL) throws { fatalError() }

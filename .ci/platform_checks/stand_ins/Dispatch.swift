@@ -36,6 +36,14 @@ public protocol DispatchSourceTimer: AnyObject, Sendable {
     func cancel()
 }
 
+public protocol DispatchSourceSignal: AnyObject, Sendable {
+    func resume()
+    func cancel()
+}
+
 public class DispatchSource {
+    public class func makeSignalSource(signal: Int32, queue: DispatchQueue? = nil) -> any DispatchSourceSignal {
+        fatalError()
+    }
     public class func makeTimerSource(queue: DispatchQueue?) -> any DispatchSourceTimer { fatalError() }
 }

@@ -40,8 +40,13 @@ public protocol ClientInstruments: Sendable {
     /// Wraps one step of a recipe. Call `body` exactly once. If you call it inside a tracing span, the step's calls and
     /// nested steps become children of that span.
     ///
+    /// Copy this signature with both `nonisolated(nonsending)`. Otherwise your method may not match the requirement, and
+    /// is then never called.
+    ///
     /// - Parameter body: runs the step and returns its error, if any.
-    func within(_ step: RecipeStep, _ body: @Sendable () async -> (any Error)?) async
+    nonisolated(nonsending) func within(
+        _ step: RecipeStep, _ body: nonisolated(nonsending) @Sendable () async -> (any Error)?
+    ) async
 }
 
 extension ClientInstruments {

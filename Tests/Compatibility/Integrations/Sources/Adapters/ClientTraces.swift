@@ -13,7 +13,9 @@ nonisolated struct ClientTraces: ClientInstruments {
         }
     }
 
-    func within(_ step: RecipeStep, _ body: @Sendable () async -> (any Error)?) async {
+    nonisolated(nonsending) func within(
+        _ step: RecipeStep, _ body: nonisolated(nonsending) @Sendable () async -> (any Error)?
+    ) async {
         await withSpan(step.name) { span in
             span.attributes["conclave.path"] = step.path
             if let error = await body() { span.fail(with: error) }

@@ -6,6 +6,32 @@
 
 // MARK: Values
 
+public struct DateComponents: Codable, Sendable {
+    public init(hour: Int? = nil, minute: Int? = nil) { fatalError() }
+}
+
+public struct DateInterval: Codable, Sendable {
+    public init(start: Date, duration: TimeInterval) { fatalError() }
+}
+
+public struct URLComponents: Codable, Sendable {
+    public init?(string: String) { fatalError() }
+}
+
+public struct CGSize: Codable, Sendable {
+    public init(width: Int, height: Int) { fatalError() }
+}
+
+public final class UnitDuration: Sendable {
+    public class var seconds: UnitDuration { fatalError() }
+}
+
+public struct Measurement<UnitType>: Codable {
+    public init(value: Double, unit: UnitType) { fatalError() }
+}
+
+extension Measurement: Sendable where UnitType: Sendable {}
+
 extension Data {
     public init(count: Int) { fatalError() }
     public init?(base64Encoded: String) { fatalError() }
@@ -196,6 +222,7 @@ public class FileHandle: @unchecked Sendable {
     public static var standardError: FileHandle { fatalError() }
     public static var nullDevice: FileHandle { fatalError() }
     public var fileDescriptor: Int32 { fatalError() }
+    public var availableData: Data { fatalError() }
     public init?(forReadingAtPath: String) { fatalError() }
     public init?(forWritingAtPath: String) { fatalError() }
     public init(forReadingFrom: URL) throws { fatalError() }

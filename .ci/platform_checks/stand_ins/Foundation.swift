@@ -69,13 +69,15 @@ open class JSONEncoder: @unchecked Sendable {
     public init() {}
     public enum KeyEncodingStrategy: Sendable { case useDefaultKeys, convertToSnakeCase }
     open var keyEncodingStrategy = KeyEncodingStrategy.useDefaultKeys
+    public enum DateEncodingStrategy: Sendable { case deferredToDate, iso8601 }
+    open var dateEncodingStrategy = DateEncodingStrategy.deferredToDate
     open var outputFormatting: OutputFormatting = []
     open func encode(_: some Encodable) throws -> Data { fatalError() }
 }
 
 open class JSONDecoder: @unchecked Sendable {
     public enum DateDecodingStrategy: Sendable {
-        case deferredToDate
+        case deferredToDate, iso8601
         case custom(@Sendable (any Decoder) throws -> Date)
     }
 

@@ -1,10 +1,6 @@
 import Foundation
-import Recipes
-
-// The type check for macOS has no stand-in for this module.
-#if canImport(Observation)
 import Observation
-#endif
+import Recipes
 
 /// Types of settings as people write them, with wrappers, renamed keys, inheritance and hand-written codings. The file
 /// `Tests/Vectors/settings.txt` refers to them by name.
@@ -18,8 +14,8 @@ enum SettingTypes {
             Found2(), WDirect(), WSingle(), WLenient(), WTwice(), WIndirect(), WSynth(), Keys(), Snake(), Snake2(),
             Flat(), Sup(), SupMode(), StrSame(), StrRenamed(), StrOpt(cap: 50), StrNested(), FixedNested(), AsDict(),
             Regions1(), Regions2(), DictWrap(), Flattened(), FlatTagged(), Extra(), Misc(), ByLevelRaw(), Cached(),
-            TopEnum.on(rate: 1, burst: 2), Secrets(), Probes(), Free(), DTO(), Envelope(), Dur(),
-        ] + observed
+            TopEnum.on(rate: 1, burst: 2), Obs(), Secrets(), Probes(), Free(), DTO(), Envelope(), Dur(),
+        ]
     }
 
     struct AnyKey: CodingKey {
@@ -406,16 +402,10 @@ enum SettingTypes {
 
     enum TopEnum: Setting { case off, on(rate: Int, burst: Int) }
 
-    #if canImport(Observation)
-    private static var observed: [any Setting] { [Obs()] }
-
     @Observable final class Obs: Setting, @unchecked Sendable {
         var rate = 1; var pool = Pool(); init() {};
         enum CodingKeys: String, CodingKey { case _rate = "rate", _pool = "pool" }
     }
-    #else
-    private static var observed: [any Setting] { [] }
-    #endif
 
     struct Secret: Codable, CustomReflectable {
         var user = "u"; var password = "p"; var customMirror: Mirror { Mirror(self, children: []) }

@@ -99,7 +99,7 @@ class SDK:
         self.lay_out(wheel)
         is_macos = self.system.name == "macos"
         for name in ("Swift", "SwiftOnoneSupport", "_Concurrency", "_StringProcessing", "Synchronization",
-                     *(["Testing"] if is_macos else [])):
+                     *(["Observation", "Testing"] if is_macos else [])):
             source = self.folder / f"{name}.swiftinterface"
             text, settings = interface(name)
             source.write_text(text, encoding="utf-8")

@@ -20,7 +20,7 @@ TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheu
                "service,statefulset,streams*,goals,relay,traits}.py "
                "Tests/Interop/interop/{deployments,embedded,load,production,recovery,stability,takeovers}")
 SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
-         "Tests/Deployment/{run,*.sh,guest/*.sh}")
+         "Tests/Deployment/{run,*.sh,guest/*.sh} Tests/Vectors/releases/record")
 
 #: One build makes all of these, which keeps the processors busier than a build for each.
 RELEASE_PROGRAMS = ("conclave,simulate,MicroBenchmarks,lock-holder,first-service,embedded-replica,interop-holder,"

@@ -178,6 +178,8 @@ struct SettingTrialTests {
             relay.drop()
             try await scene.client.deleteSubtree(scene.path)
             relay.screenRequests(nil)
+            // A client that has already reconnected would wait forever for the answer to a swallowed request.
+            relay.drop()
             try await until { replica.revision == nil }
             await replica.close()
             try await client.sync()

@@ -78,6 +78,8 @@ struct ElectionChapter: Sendable {
     /// Checks that leaders did not overlap: in sequence order, the bills' term numbers must never decrease.
     private static func check(_ client: ZooKeeperClient, _ story: Story) async throws {
         var terms: [UInt64] = []
+        // This client's server may not have applied the bills of the last leader yet.
+        try await client.sync(workPath)
         for name in try await client.children(of: workPath).names.sorted() {
             let node = try await client.data(at: workPath + "/" + name)
             terms.append(UInt64(String(decoding: node.bytes, as: UTF8.self)) ?? 0)

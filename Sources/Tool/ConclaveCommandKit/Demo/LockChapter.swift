@@ -86,7 +86,8 @@ struct LockChapter: Sendable {
     }
 
     private static func check(_ client: ZooKeeperClient, _ observed: Observed, _ story: Story) async throws {
-        let node = try await client.data(at: counterPath)
+        // This client's server may not have applied the last writes of the other clients yet.
+        let node = try await client.data(at: counterPath, consistency: .latest)
         let counted = Int(String(decoding: node.bytes, as: UTF8.self)) ?? -1
         story.check("counted to \(counted) in \(increments) turns: no update was lost", counted == increments)
         story.check("the lock never had two holders (at most \(observed.mostInside))", observed.mostInside == 1)

@@ -62,7 +62,7 @@ SWEEP_PARTS = 5
 INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
 
 #: The checks beside the last release compare with an optimised build of this commit, which is made in this folder.
-LAST_RELEASE = "bb47b5ed"
+LAST_RELEASE = "a254101d"
 LAST_RELEASE_FOLDER = f".build/optimised-{LAST_RELEASE}"
 
 STAGES = [

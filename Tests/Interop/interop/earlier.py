@@ -15,7 +15,7 @@ from .releases import ROOT
 from .traits import Trait
 
 COMMIT = "cdefad8"
-RELEASES = ("272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed")
+RELEASES = ("272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d")
 #: Outside of .build, because a release never changes and a new clone can use the same programs.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "conclave")
 HOLDER = Path(ROOT, "Tests", "Interop", "swift", "Holder.swift")

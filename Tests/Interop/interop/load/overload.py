@@ -86,17 +86,15 @@ def check(recipe: str) -> None:
 
 
 def compare(recipe: str, timeout: int) -> None:
-    """Offers the same overload in turns to this recipe-load, with its bound, and to that of 0.3.0 or an earlier release."""
+    """Offers the same overload in turns to this recipe-load and to that of 0.4.0 or later, both with the same bound."""
     other = harness.program_before("recipe-load")
     with harness.Ours() as server, Goals() as goals:
         # A busy machine can only lower the measured capacity, and twice a lowered one would be no overload.
         capacity = max(generator.measure(f"capacity-{recipe}", [server], "--seconds", str(SECONDS / 2))["value"]
                        for _ in range(ROUNDS))
-        # The recipe-load of 0.2.0 knows only the default timeout.
-        options = ["--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS)]
-        options += [] if timeout == 200 else ["--timeout", str(timeout)]
-        rounds = [[generator.measure(f"arrivals-{recipe}", [server], *options, *bound, program=program)["value"]
-                   for program, bound in ((None, BOUND[recipe]), (other, []))] for _ in range(ROUNDS)]
+        options = ["--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS), "--timeout", str(timeout), *BOUND[recipe]]
+        rounds = [[generator.measure(f"arrivals-{recipe}", [server], *options, program=program)["value"]
+                   for program in (None, other)] for _ in range(ROUNDS)]
         ours, theirs = (statistics.median(column) for column in zip(*rounds, strict=True))
         goals.at_least(f"capacity {capacity:.0f}/s, successes {ours:.0f}/s against {theirs:.0f}/s",
                        100 * ours / max(1, theirs), 100 * COMPARISON_GOAL, "%")

@@ -11,7 +11,9 @@ import Testing
 /// What the servers and the tool of each release have written, in `Vectors/releases`.
 @Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
-    private static let releases = ["272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed"]
+    private static let releases = [
+        "272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d",
+    ]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
         let stored = URL(filePath: #filePath).deletingLastPathComponent().appending(
@@ -157,7 +159,7 @@ struct ReleasedDataTests {
 
     @Test(
         "A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes",
-        arguments: ["3fe1dd86", "647d2a03", "bb47b5ed"])
+        arguments: ["3fe1dd86", "647d2a03", "bb47b5ed", "a254101d"])
     func recovery(release: String) async throws {
         try await withCopy(of: release + "/recovering") { folder in
             let data = folder + "/data"
@@ -185,9 +187,28 @@ struct ReleasedDataTests {
         }
     }
 
+    @Test("A consumer ends the pause that release 0.4.0 has stored, and gets the item again", .runs(.conclave))
+    func storedPause() async throws {
+        try await withCopy(of: "a254101d/pauses") { directory in
+            let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory))
+            let tool = ToolFixture(server: server.connectString)
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let record = "/jobs-state/_pauses/qn-0000000000-ms"
+                let stored = try await client.data(at: record)
+                #expect(stored.bytes == Array("1000".utf8))
+                let output = directory + "-delivery"
+                let job = ["sh", "-c", #"echo "$CONCLAVE_ITEM $CONCLAVE_DELIVERY" > "$0""#, output]
+                #expect(await tool.run(["queue", "consume", "/jobs", "--count", "1", "--"] + job).status == 0)
+                #expect(try String(contentsOfFile: output, encoding: .utf8) == "paused 2\n")
+                #expect(try await client.exists(record) == nil)
+            }
+            await server.stop()
+        }
+    }
+
     @Test(
         "A backup made by an earlier release passes verification and can be restored",
-        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed"])
+        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

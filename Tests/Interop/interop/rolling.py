@@ -1,12 +1,12 @@
 """An ensemble of an earlier release is updated server by server under load, taken back, and updated again."""
 
+import glob
 import re
-from pathlib import Path
 
 from . import harness
 from .earlier import COMMIT, RELEASES, built, earlier_tool
 from .ensemble import Ensemble, Load
-from .harness import expect_equal, wait_until, word
+from .harness import expect, expect_equal, wait_until, word
 from .traits import Trait, having
 
 
@@ -19,15 +19,6 @@ def histories(ensemble):
     """The ids that the servers show; None for those that show none."""
     found = (re.search(r"History: (\w+)", word(port, "srvr", 2) or "") for port in ensemble.ports())
     return {match and match.group(1) for match in found}
-
-
-def copies_set_aside(ensemble):
-    """The folders of the histories that the servers have replaced.
-
-    The `cut-` files beside them do not count. A server that is stopped under load can have transactions that it does
-    not know to be committed, and it keeps a copy of them if it must then truncate its log or take a snapshot.
-    """
-    return {path for server in ensemble.servers.values() for path in Path(server.data).glob("**/conclave.replaced/[0-9]*")}
 
 
 def roll(ensemble, load, program, leader_first):
@@ -58,7 +49,9 @@ def check_rolling(earlier, knows_ids):
         load.finish()
         for writer in load.writers:
             expect_equal(len({session for session, _, _ in writer.sessions}), 1, f"sessions of {writer.label}")
-        expect_equal(copies_set_aside(ensemble), set(), "the copies that are set aside")
+        for id_ in ensemble.ids:
+            set_aside = glob.glob(f"{ensemble[id_].data}/**/conclave.replaced*", recursive=True)
+            expect(not set_aside, f"server {id_} has set its files aside")
         return f"{load.verify()} acknowledged writes through 9 restarts"
 
 

@@ -1,10 +1,12 @@
 """The last release and Apache's server work with histories that begin in a high epoch, and with recovered ones."""
 
+from pathlib import Path
+
 from ..earlier import built
 from ..ensemble import ApacheMember, Load
 from ..harness import Conclave, conclave_tool, expect, expect_equal
 from ..healing import only_ours
-from ..rolling import copies_set_aside, histories, roll, runs
+from ..rolling import histories, roll, runs
 from ..traits import Trait
 from .steps import (
     OTHERS,
@@ -32,6 +34,10 @@ def as_apache(server):
 def as_earlier(server):
     runs(server, built(EARLIER, "conclave"))
     return server
+
+
+def copies_set_aside(ensemble):
+    return {path for server in ensemble.servers.values() for path in Path(server.data).glob("**/conclave.replaced/*")}
 
 
 def roll_back_and_forth(ensemble):

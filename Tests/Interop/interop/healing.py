@@ -4,6 +4,7 @@ import glob
 import shutil
 
 from .ensemble import *
+from .traits import Trait
 
 
 def write(ensemble, id_):
@@ -135,7 +136,7 @@ def resize():
 
 CHECKS = [
     ("healing-leader", "a server with a flipped bit, then with an empty disk, gets its data back", from_leader("ccc")),
-    ("healing-apache", "the same from Apache's servers", from_leader("caa")),
+    ("healing-apache", "the same from Apache's servers", from_leader("caa"), Trait.SLOW),
     ("healing-entries", "two damaged servers mend each other's logs beside one of Apache's", from_each_other),
     ("healing-person", "an entry is damaged everywhere: nobody serves until the operator accepts the loss", person),
     ("resize", "1, 3, 5 and 3 servers under load, with restarts in between", resize),

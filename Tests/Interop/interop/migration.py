@@ -354,5 +354,6 @@ CHECKS = [
     ("migration-releases", "servers of both releases of Apache's and ours in one ensemble", check_releases),
     ("migration-restart", "the manual's way from Apache's servers to ours and back, by rolling restart, under load",
      check_restart, Trait.BOTH_RELEASES),
-    ("migration-reconfig", "the same by reconfiguration, over to new servers and on to others", check_reconfiguration),
+    ("migration-reconfig", "the same by reconfiguration, over to new servers and on to others", check_reconfiguration,
+     Trait.SLOW),
 ]

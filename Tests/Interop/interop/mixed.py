@@ -573,6 +573,6 @@ EVERY = all_mixes() + TAILS + [
     ("quorum-relayed-a", "observers of both kinds that learn from Apache's follower", relayed("ac")),
 ]
 CHECKS = [check for check in EVERY if check[0] in SHORT_NAMES | {
-    "quorum-expiry", "quorum-large-session", "quorum-observers-c", "quorum-relayed-c"}]
+    "quorum-expiry", "quorum-large-session", "quorum-observers-c"}]
 LONG_CHECKS = [check for check in EVERY if check not in CHECKS]
 CHECKS = [(*check, Trait.BOTH_RELEASES) if check[0] in ("quorum-mix-acc-1", "quorum-mix-caa-1") else check for check in CHECKS]

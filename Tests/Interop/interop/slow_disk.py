@@ -101,7 +101,7 @@ def standstill(seconds):
 
 CHECKS = [
     ("peers-disk", "an observer's disk stands still for 15 s under load: bounded memory, and it catches up",
-     standstill(15), Trait.ALONE),
+     standstill(15), Trait.SLOW | Trait.ALONE),
 ]
 
 LONG_CHECKS = [("peers-disk-minute", "the same for a minute", standstill(60), Trait.ALONE)]

@@ -15,6 +15,7 @@ from .streams_outputs import STORIES, Trials
 from .streams_rows import Kind
 from .streams_table import ROWS
 from .streams_world import POISONS, Cell, Site, World
+from .traits import Trait
 
 #: Rows at a time. Much of a cell's time is waiting.
 WORKERS = 4
@@ -96,4 +97,7 @@ def check():
     return summary
 
 
-CHECKS = [("streams", "every command with outputs and inputs that fail, pipes that do not block, and terminals", check)]
+CHECKS = [
+    ("streams", "every command with outputs and inputs that fail, pipes that do not block, and terminals", check,
+     Trait.SLOW),
+]

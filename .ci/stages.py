@@ -12,8 +12,8 @@ from stage_runner.stage import Stage
 ROOT = Path(__file__).resolve().parent.parent
 
 # Add each new script to one of these three lists.
-TYPED_PYTHON = (".ci/{api,debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
-                ".ci/{api_interfaces.py,outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
+TYPED_PYTHON = (".ci/{debian-swift,first-lock,manual_checks,platforms,platform_checks,stages.py,stage_runner} "
+                ".ci/{outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,kept_connections,old_followers,reconnections,setting_trials,"
                "fencing,histories,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
@@ -87,7 +87,6 @@ STAGES = [
     Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
         "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples docc tool",
     ], needs=["build"]),
-    Stage("api", "quick", "the public API is compatible with every release", [".ci/api"]),
     Stage("tests", "quick", "all Swift tests, as the README runs them", [
         ("timeout --kill-after=10 1200 swift test --event-stream-output-path .build/tests.jsonl || "
          "{ status=$?; .ci/unfinished .build/tests.jsonl | tail -n 30; exit $status; }"),

@@ -56,11 +56,11 @@ struct Proposing: Sendable {
         } until: { () async throws(CancellationError) in
             // Sleep twice instead of once, so that a process paused past `end` still gets the full grace period to read
             // the decision.
-            try await runtime.sleep(until: end)
-            try await runtime.sleep(for: RecipeLimits.lateDecision)
+            try await runtime.wait(until: end)
+            try await runtime.wait(for: RecipeLimits.lateDecision)
             guard let later = storedEnd.value, later > end else { return true }
-            try await runtime.sleep(until: later)
-            try await runtime.sleep(for: RecipeLimits.lateDecision)
+            try await runtime.wait(until: later)
+            try await runtime.wait(for: RecipeLimits.lateDecision)
             return true
         }
         if case .failure(let error) = result, error.isCancellation, !Task.isCancelled { throw unknown(sessions) }

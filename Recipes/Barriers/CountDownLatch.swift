@@ -101,7 +101,7 @@ public struct CountDownLatch: Sendable {
                         try await attempt.client.setData(at: path, to: latch.bytes, version: 0)
                     }
                     if rest == 0 || !untilOpen { return rest }
-                    _ = try await attempt.wait(upTo: Self.interval)
+                    _ = try await attempt.wait(recheckingAfter: Self.interval)
                 } catch {
                     switch error.code {
                     // This name has already counted down, possibly through a request whose reply was lost.

@@ -247,7 +247,9 @@ final class MultiLockContender {
         guard try await attempt.watchExists(node(predecessor, place)) != nil,
             try await attempt.watchExists(node(own[place], place)) != nil
         else { return }
-        while try await attempt.wait(upTo: report?.interval) == nil { reportPosition(own, try await list(with: own)) }
+        while try await attempt.wait(recheckingAfter: report?.interval) == nil {
+            reportPosition(own, try await list(with: own))
+        }
     }
 
     /// Reports to the caller the position in the queue that has the most contenders ahead.

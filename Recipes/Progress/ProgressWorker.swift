@@ -26,7 +26,7 @@ public final class ProgressWorker: Sendable {
             for await _ in stream {
                 guard await self?.write() != nil else { return }
                 // The sleep throws only when this task is cancelled, because the worker has ended.
-                guard (try? await runtime.sleep(for: interval)) != nil else { return }
+                guard (try? await runtime.wait(for: interval)) != nil else { return }
             }
         }
         writer.withLock { $0 = task }

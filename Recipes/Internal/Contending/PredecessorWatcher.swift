@@ -134,7 +134,7 @@ final class PredecessorWatcher {
         if stat != nil {
             attempt.arm(change, .existence)
             while change.event == nil, isWatching(path) {
-                if try await attempt.wait(upTo: reportInterval) == nil { await reportPosition() }
+                if try await attempt.wait(recheckingAfter: reportInterval) == nil { await reportPosition() }
             }
         }
         guard let receipt, stat == nil || change.event?.kind == .deleted, isWatching(path) else { return false }

@@ -128,7 +128,7 @@ final class WatchInbox: Sendable {
                     return true
                 }
                 group.addTask {
-                    try await runtime.sleep(until: deadline)
+                    try await runtime.wait(until: deadline)
                     return false
                 }
                 defer { group.cancelAll() }

@@ -254,6 +254,12 @@ final class Attempt {
         return try await armed.wait(upTo: limit, on: client.runtime, whenWoken: path)
     }
 
+    /// Waits like ``wait(upTo:)``, for an interval after which the recipe reads its state again of its own accord.
+    func wait(recheckingAfter interval: Duration?) async throws(ZooKeeperError) -> String? {
+        guard let interval else { return try await wait() }
+        return try await Upkeep.run { () async throws(ZooKeeperError) in try await wait(upTo: interval) }
+    }
+
     /// Removes and returns the attempt's `exists` watch on `path`, if it has one.
     func takeWatch(onExistenceOf path: String) -> Watch? { watches?.take(path, .existence) }
 

@@ -29,7 +29,7 @@ package struct TimeLimit: Error, CustomStringConvertible {
             // The enclosing scope reports a body that was cancelled for another reason.
             try await warning.watch(on: client, body) { expiry.value == nil ? nil : .timeLimit }
         } until: { () async throws(CancellationError) in
-            try await client.runtime.sleep(for: limit)
+            try await client.runtime.wait(for: limit)
             expiry.fire(())
             return true
         }

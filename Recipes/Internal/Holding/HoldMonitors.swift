@@ -36,7 +36,7 @@ final class HoldMonitors: Sendable {
 
     /// Calls `action` on any thread after `delay`, unless ``stop()`` is called first.
     func schedule(after delay: Duration, on runtime: any ClientRuntime, _ action: @escaping @Sendable () -> Void) {
-        let alarm = runtime.alarm(at: runtime.now.advanced(by: delay), action)
+        let alarm = Upkeep.$isRunning.withValue(true) { runtime.alarm(at: runtime.now.advanced(by: delay), action) }
         keep { $0.alarms.append(alarm) }
     }
 

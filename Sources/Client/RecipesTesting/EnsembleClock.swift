@@ -25,7 +25,7 @@ public final class EnsembleClock: Clock {
         var skipped = Duration.zero
         /// The offset from `setTimeOfDay`, which is added to the system's wall-clock time in addition to `skipped`.
         var dateShiftMilliseconds: Int64 = 0
-        /// The number of sleeping tasks for each deadline.
+        /// For each deadline, the number of tasks that sleep on behalf of the program.
         var sleepers: [Instant: Int] = [:]
         var nextJump = OneShot<Void>()
         var nextSleeper = OneShot<Void>()
@@ -60,6 +60,11 @@ public final class EnsembleClock: Clock {
             return exchange(&state.nextSleeper, with: OneShot())
         }.fire(())
         defer { state.withLock { $0.sleepers[deadline] = $0.sleepers[deadline].flatMap { $0 > 1 ? $0 - 1 : nil } } }
+        try await sleepUncounted(until: deadline, tolerance: tolerance)
+    }
+
+    /// Sleeps without being counted by ``untilWaiting(longerThan:tasks:)``, as the library does for its own purposes.
+    func sleepUncounted(until deadline: Instant, tolerance: Duration? = nil) async throws(CancellationError) {
         while !Task.isCancelled {
             // Fetch the signal before reading the time, so that a jump between the two steps is not missed.
             let jump = state.withLock(\.nextJump)
@@ -80,18 +85,26 @@ public final class EnsembleClock: Clock {
     /// Waits until enough tasks are sleeping on this clock, so that a following jump affects them. Throws if the task
     /// is cancelled.
     ///
+    /// It counts your own sleeps, and the recipes' waits for times that you have asked for, such as timeouts, due times
+    /// and pauses before retries. It ignores the library's own timers, such as the renewal of a live setting's watch.
+    ///
     /// - Parameters:
-    ///   - duration: sleeps that end within this time are ignored, because recipes use short sleeps internally.
+    ///   - duration: sleeps that end within this time are ignored.
     ///   - tasks: the number of sleeping tasks to wait for.
     public func untilWaiting(
         longerThan duration: Duration = .seconds(1), tasks: Int = 1
     ) async throws(CancellationError) {
         while true {
-            let (sleepers, next) = state.withLock { ($0.sleepers, $0.nextSleeper) }
-            let moment = now.advanced(by: duration)
-            if sleepers.reduce(0, { $0 + ($1.key > moment ? $1.value : 0) }) >= tasks { return }
+            // Fetch the signal before counting, so that a sleep that begins between the two steps is not missed.
+            let next = state.withLock(\.nextSleeper)
+            if waitingCount(longerThan: duration) >= tasks { return }
             try await next.wait()
         }
+    }
+
+    func waitingCount(longerThan duration: Duration) -> Int {
+        let moment = now.advanced(by: duration)
+        return state.withLock { $0.sleepers.reduce(0) { $0 + ($1.key > moment ? $1.value : 0) } }
     }
 
     var wallTime: WallTime { WallTime(milliseconds: timeOfDayMilliseconds) }

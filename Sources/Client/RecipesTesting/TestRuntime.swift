@@ -47,7 +47,19 @@ final class TestRuntime: ClientRuntime {
     var turn: Instant { system.turn.advanced(by: skipped) }
 
     func sleep(until moment: Instant) async throws(CancellationError) {
-        try await clock.sleep(until: .init(value: moment))
+        try await clock.sleepUncounted(until: .init(value: moment))
+    }
+
+    func wait(until moment: Instant) async throws(CancellationError) {
+        Upkeep.isRunning ? try await sleep(until: moment) : try await clock.sleep(until: .init(value: moment))
+    }
+
+    func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm {
+        let task = Task.detached(executorPreference: executor) { [self, isUpkeep = Upkeep.isRunning] in
+            // The sleep throws only when the alarm is cancelled.
+            if (try? await isUpkeep ? sleep(until: moment) : wait(until: moment)) != nil { action() }
+        }
+        return Alarm { task.cancel() }
     }
 
     func wake(_ driver: SessionDriver, at moment: Instant) {

@@ -20,9 +20,14 @@ package protocol ClientRuntime: AnyObject, Sendable {
     /// The wall-clock time, which can jump when the system clock is set.
     var wallTime: WallTime { get }
     func random() -> UInt64
-    /// Sleeps until ``now`` reaches `moment`. Throws only if the task is cancelled first.
+    /// Sleeps until ``now`` reaches `moment`, a time that the library has chosen for its own purposes. Throws only if
+    /// the task is cancelled first.
     func sleep(until moment: Instant) async throws(CancellationError)
-    /// Calls `action` on any thread when ``now`` reaches `moment`. The default implementation sleeps in a task.
+    /// Sleeps until a time that the program has asked for, such as a timeout or a due time. A test's clock counts these
+    /// waits, except during ``Upkeep``. The default implementation calls ``sleep(until:)``.
+    func wait(until moment: Instant) async throws(CancellationError)
+    /// Calls `action` on any thread when ``now`` reaches `moment`. An alarm counts like ``wait(until:)``. The default
+    /// implementation sleeps in a task.
     func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm
     /// The executor for detached tasks, or `nil` for Swift's default executor. Child tasks inherit it.
     var executor: (any TaskExecutor)? { get }
@@ -84,6 +89,8 @@ extension ClientRuntime {
 
     package var continuousNow: ContinuousClock.Instant { .now }
 
+    package func wait(until moment: Instant) async throws(CancellationError) { try await sleep(until: moment) }
+
     package func alarm(at moment: Instant, _ action: @escaping @Sendable () -> Void) -> Alarm {
         let task = Task.detached(executorPreference: executor) {
             // The sleep throws only when the alarm is cancelled.
@@ -104,6 +111,10 @@ extension ClientRuntime {
 
     package func sleep(for duration: Duration) async throws(CancellationError) {
         try await sleep(until: now.advanced(by: duration))
+    }
+
+    package func wait(for duration: Duration) async throws(CancellationError) {
+        try await wait(until: now.advanced(by: duration))
     }
 }
 

@@ -91,7 +91,7 @@ package final class OpenScopes: Sendable {
         for interruption in open { interruption.fire(()) }
         let timer = Task.detached(executorPreference: runtime.executor) {
             // The sleep throws only when the timer is cancelled, after all scopes have ended.
-            try? await runtime.sleep(for: limit)
+            try? await runtime.wait(for: limit)
             drained.fire(())
         }
         // If cancelling the bodies also cancels this task, then this task is a body or a child task of a body. Stop

@@ -64,7 +64,7 @@ package enum SessionLoop: Sendable {
                 let failure = Failure(
                     error: error, stage: stage, duration: runtime.now.duration(since: start), isRepeated: hasFailed)
                 hasFailed = true
-                try await runtime.sleep(for: backoff(failure))
+                try await runtime.wait(for: backoff(failure))
             }
         }
     }

@@ -123,15 +123,16 @@ struct FirstComeLock: Sendable {
     private func make(
         _ id: AttemptID, over version: Int32, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Claim? {
+        let data = Array(id.text.utf8)
+        var operations = [WriteOperation.create(lockPath, contenders.identity(on: client), mode: .ephemeral, acl: acl)]
+        operations += WriteOperation.replacing(path, by: data, atVersion: version)
+        // A guarded write could not check the version -1, so a second write takes the parent past it.
+        if version &+ 1 == WriteOperation.anyVersion { operations.append(.setData(path, data)) }
         do throws(ZooKeeperError) {
-            let results = try await client.transaction([
-                .create(lockPath, contenders.identity(on: client), mode: .ephemeral, acl: acl),
-                .setData(path, Array(id.text.utf8), version: version),
-            ])
-            guard case .dataSet(let stat) = results.last else {
-                throw ZooKeeperError(.protocolViolation, path: path, message: "the transaction's answer is incomplete")
+            for case .dataSet(let stat) in try await client.transaction(operations).reversed() {
+                return Claim(parent: stat)
             }
-            return Claim(parent: stat)
+            throw ZooKeeperError(.protocolViolation, path: path, message: "the transaction's answer is incomplete")
         } catch let error where error.code == .nodeExists {
             return nil
         }

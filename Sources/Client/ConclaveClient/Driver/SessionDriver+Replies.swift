@@ -10,12 +10,22 @@ extension SessionDriver {
             let full = try fullPath(path, for: "create", sequential: mode.isSequential)
             return .create(CreateRequest(path: full, data: data, acl: acl(given), mode: mode, wantsStat: true))
         case .delete(let path, let version):
-            return .delete(path: try fullPath(path, for: "delete"), version: version ?? -1)
+            return .delete(path: try fullPath(path, for: "delete"), version: try expected(version, at: path))
         case .setData(let path, let data, let version):
-            return .setData(path: try fullPath(path, for: "setData"), data: data, version: version ?? -1)
+            return .setData(
+                path: try fullPath(path, for: "setData"), data: data, version: try expected(version, at: path))
         case .check(let path, let version):
-            return .check(path: try fullPath(path, for: "check"), version: version ?? -1)
+            return .check(path: try fullPath(path, for: "check"), version: try expected(version, at: path))
         }
+    }
+
+    /// Returns the version for a request. Throws `badArguments` for -1, which would make the request unconditional.
+    func expected(_ version: Int32?, at path: String) throws(ZooKeeperError) -> Int32 {
+        guard version == WriteOperation.anyVersion else { return version ?? WriteOperation.anyVersion }
+        throw ZooKeeperError(
+            .badArguments, path: path,
+            message: "the version -1 cannot be checked; pass nil for any version, "
+                + "or write the node once if its version has wrapped around to -1")
     }
 
     func created(_ outcome: RequestOutcome, _ path: String) throws(ZooKeeperError) -> CreatedNode {

@@ -26,10 +26,9 @@ extension ZooKeeperClient {
     /// - Parameters:
     ///   - path: the node's path.
     ///   - version: the expected data version, or `nil` to accept any version.
-    /// - Throws: `noNode`, `notEmpty`, `badVersion`, `noAuth`.
+    /// - Throws: `noNode`, `notEmpty`, `badVersion`, `noAuth`; `badArguments` for the version -1.
     public func delete(_ path: String, version: Int32? = nil) async throws(ZooKeeperError) {
-        let full = try driver.fullPath(path, for: "delete")
-        _ = try await driver.reply(to: .delete(path: full, version: version ?? -1), "delete", path)
+        _ = try await driver.reply(to: try driver.request(.delete(path, version: version)), "delete", path)
     }
 
     /// Returns a node's metadata, or `nil` if the node does not exist.
@@ -61,16 +60,19 @@ extension ZooKeeperClient {
     /// - Parameters:
     ///   - path: the node's path.
     ///   - data: the new data. `nil` stores null.
-    ///   - version: the expected data version, or `nil` to accept any version.
+    ///   - version: the expected data version, or `nil` to accept any version. -1 is a version like any other.
     /// - Throws: `noNode`, `badVersion`, `noAuth`, `quotaExceeded`. If a call with a version throws `connectionLoss`,
     ///   read the node before retrying, because `badVersion` on a retry may mean that the first attempt succeeded.
     @discardableResult
     public func setData(
         at path: String, to data: [UInt8]?, version: Int32? = nil
     ) async throws(ZooKeeperError) -> Stat {
-        let full = try driver.fullPath(path, for: "setData")
-        let request = ClientRequest.setData(path: full, data: data, version: version ?? -1)
-        return try await stat(request, "setData", path)
+        guard let version, version == WriteOperation.anyVersion else {
+            return try await stat(try driver.request(.setData(path, data, version: version)), "setData", path)
+        }
+        let results = try await transaction(WriteOperation.replacing(path, by: data, atVersion: version))
+        guard case .dataSet(let stat) = results.first else { throw ZooKeeperError(.protocolViolation, path: path) }
+        return stat
     }
 
     /// Returns the sorted names of a node's children, and the node's metadata. Throws `noNode` or `noAuth`.
@@ -113,7 +115,8 @@ extension ZooKeeperClient {
         of path: String, to acl: [ACL], version: Int32? = nil
     ) async throws(ZooKeeperError) -> Stat {
         let full = try driver.fullPath(path, for: "setACL")
-        return try await stat(.setACL(path: full, acl: acl, version: version ?? -1), "setACL", path)
+        let request = ClientRequest.setACL(path: full, acl: acl, version: try driver.expected(version, at: path))
+        return try await stat(request, "setACL", path)
     }
 
     /// Waits until the connected server has applied every write that was committed before this call, so that later

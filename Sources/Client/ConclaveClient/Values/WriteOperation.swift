@@ -1,6 +1,8 @@
 public import ConclaveCore
 
 /// One operation in a transaction; see ``ZooKeeperClient/transaction(_:)``.
+///
+/// The version -1 throws `badArguments`, because the servers would take it for any version.
 public enum WriteOperation: Hashable, Sendable {
     /// Creates a node.
     case create(String, [UInt8]?, mode: CreateMode = .persistent, acl: [ACL] = .clientDefault)
@@ -16,6 +18,19 @@ public enum WriteOperation: Hashable, Sendable {
         switch self {
         case .create(let path, _, _, _), .delete(let path, _), .setData(let path, _, _), .check(let path, _): path
         }
+    }
+
+    /// The number that stands for any version in a request. A node on Apache's servers can also have this version,
+    /// after 2³² − 1 writes.
+    package static let anyVersion: Int32 = -1
+
+    /// Returns the operations that replace a node's data only if the node has exactly this version.
+    ///
+    /// No request can expect the version -1. But a transaction can write the node and then check that its version has
+    /// become 0.
+    package static func replacing(_ path: String, by data: [UInt8]?, atVersion version: Int32) -> [WriteOperation] {
+        version == anyVersion
+            ? [.setData(path, data), .check(path, version: 0)] : [.setData(path, data, version: version)]
     }
 }
 

@@ -4,12 +4,14 @@ import VirtualTime
 
 /// A server on which some nodes have already issued sequence numbers. It starts from a snapshot in Apache's format.
 enum CountersNearTheEnd {
-    /// - Parameter nodes: paths, parents first, each with the number that its next child gets.
+    /// - Parameters:
+    ///   - nodes: paths, parents first, each with the number that its next child gets.
+    ///   - version: the data version of these nodes.
     static func run(
-        _ nodes: KeyValuePairs<String, Int32>, options: ZooKeeperClient.Options = .init(),
+        _ nodes: KeyValuePairs<String, Int32>, version: Int32 = 0, options: ZooKeeperClient.Options = .init(),
         _ body: (_ connect: () async throws -> ZooKeeperClient) async throws -> Void
     ) async throws {
-        try await TestServer.run(snapshot: snapshot(of: nodes)) { server in
+        try await TestServer.run(snapshot: snapshot(of: nodes, version: version)) { server in
             var clients: [ZooKeeperClient] = []
             try await body {
                 let client = try await ZooKeeperClient.connect(to: server.connectString, options: options)
@@ -20,7 +22,7 @@ enum CountersNearTheEnd {
         }
     }
 
-    private static func snapshot(of nodes: KeyValuePairs<String, Int32>) -> [UInt8] {
+    private static func snapshot(of nodes: KeyValuePairs<String, Int32>, version: Int32) -> [UInt8] {
         var bytes = Array("ZKSN".utf8)
         func put<Number: FixedWidthInteger>(_ numbers: Number...) {
             for number in numbers { withUnsafeBytes(of: number.bigEndian) { bytes += $0 } }
@@ -38,7 +40,7 @@ enum CountersNearTheEnd {
             put(text: "")
             // Open to all, then the stat.
             put(Int64(-1), 0, 0, 0, 0)
-            put(0, counter, 0)
+            put(nodes.contains { $0.key == path } ? version : 0, counter, 0)
             put(Int64(0), 0)
         }
         put(text: "/")

@@ -109,7 +109,7 @@ struct Participation: Sendable {
                 let cause = (error as? ParticipantRole.Unreadable)?.cause ?? error
                 client.report(cause, of: "vote", at: nodes.path, "\(role.name) votes against the change \(id)")
             }
-            let reason = "\(role.name) cannot \(step == .prepare ? "prepare" : "commit"): \(error)"
+            let reason = "\(role.name) cannot \(step == .prepare ? "prepare" : "commit"): \(error.descriptionForEvents)"
             _ = try await attempt.repeating { () throws(ZooKeeperError) in try await ballot.abort(because: reason) }
             return false
         }
@@ -147,7 +147,7 @@ struct Participation: Sendable {
                 // No participant has prepared, so there is nothing to undo, and retries would only delay later changes.
                 if reading.isAbortedEarly { break }
                 guard let pause = role.retries.pause(after: failures) else { throw error }
-                try await client.runtime.sleep(for: pause)
+                try await client.runtime.wait(for: pause)
                 if try await isForgotten() { return false }
             }
         }

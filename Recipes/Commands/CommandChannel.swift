@@ -238,7 +238,7 @@ public struct CommandChannel: Sendable {
                         if await grace.isStop(error, on: client) { throw CancellationError() }
                         client.report(
                             error, of: Self.recipe, at: path, "command \(command.number) is acknowledged as failed")
-                        outcome = CommandOutcome("\(error)", failed: true)
+                        outcome = CommandOutcome(error.descriptionForEvents, failed: true)
                     }
                     // A cancelled handler may have left out a part of its work.
                     if Task.isCancelled, !trustsCancelledHandler { throw ZooKeeperError(.cancelled, path: path) }

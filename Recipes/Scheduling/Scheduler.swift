@@ -161,12 +161,13 @@ struct Scheduler: Sendable {
             (outcome, failure) = isInterrupted ? (.interrupted, nil) : (.failed, error)
         }
         let time = client.runtime.now.duration(since: claim.moment)
-        state.end(outcome, at: claim.stat.mtime + time.wholeMilliseconds, reason: failure.map { "\($0)" })
-        if let failure {
+        let reason = failure?.descriptionForEvents.asRemark
+        state.end(outcome, at: claim.stat.mtime + time.wholeMilliseconds, reason: reason)
+        if let reason {
             client.tell(
                 RecipeEvent(
-                    .failed, of: Self.recipe, at: schedule.path, after: time, token: run.token.rawValue,
-                    reason: failure.descriptionForEvents.asRemark))
+                    .failed, of: Self.recipe, at: schedule.path, after: time, token: run.token.rawValue, reason: reason)
+            )
         }
         return outcome
     }

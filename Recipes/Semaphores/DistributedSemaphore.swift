@@ -14,11 +14,12 @@ import RecipeLayouts
 /// - **Guarantee**: leases are granted only if the total then stays within the current limit. Waiters are served in
 ///   the order in which they reach the servers, and fencing tokens increase with each grant. The lock guarantees S3 and
 ///   S5–S9 in `docs/reference/Safety.md` also apply to leases.
-/// - **Limit**: either a fixed number that all clients must agree on, or a node that can be changed at any time.
-///   Raising the limit admits waiters at once, and lowering it revokes no lease.
+/// - **Limit**: either a fixed number, or a node that can be changed at any time. If the clients' limits differ, as
+///   they do during a deploy, a grant obeys the lowest among its own and those of the present holders. Raising a stored
+///   limit admits waiters at once, and lowering it revokes no lease.
 /// - **Layout**: as in Curator's `InterProcessSemaphoreV2`: `<path>/locks/_c_<uuid>-lock-<n>` is a waiter, and
-///   `<path>/leases/_c_<uuid>-lease-<n>` is a lease. Both nodes are ephemeral and hold the client's identity. The
-///   limit's node holds four big-endian bytes, as in Curator's `SharedCount`.
+///   `<path>/leases/_c_<uuid>-<limit>-lease-<n>` is a lease. Both nodes are ephemeral and hold the client's identity.
+///   The limit's node holds four big-endian bytes, as in Curator's `SharedCount`.
 /// - **Cancellation and deadline** end the wait at once; the nodes are removed in the background.
 /// - **Session loss**: waiters throw `sessionExpired`, and holders lose their leases. A lost connection alone ends
 ///   neither. With an `EnsembleClient`, waiters instead keep waiting on the next session.
@@ -34,7 +35,7 @@ public struct DistributedSemaphore: Sendable {
     /// - Parameters:
     ///   - client: the session that contends.
     ///   - path: the node reserved for the queue and the leases. It is created when it is first needed.
-    ///   - limit: how many leases there are; every client of the path must give the same number.
+    ///   - limit: how many leases may be held while this client holds one.
     ///   - identity: what others see in ``contenders(limit:)``. The default is the host name and the process id.
     ///   - acl: the access control list of the nodes that this semaphore creates.
     public init(

@@ -4,8 +4,8 @@ import ConclaveCore
 /// One attempt to acquire leases of a semaphore.
 ///
 /// ```
-/// path/locks/_c_<id>-lock-<n>      the queue; only its first contender may take leases
-/// path/leases/_c_<id>-lease-<n>    one node for each lease; n is the number that its owner had in the queue
+/// path/locks/_c_<id>-lock-<n>              the queue; only its first contender may take leases
+/// path/leases/_c_<id>-<limit>-lease-<n>    one node for each lease; n is the number that its owner had in the queue
 /// ```
 ///
 /// The first contender counts the existing leases. If enough are free, one transaction deletes its queue node and
@@ -93,8 +93,8 @@ final class SemaphoreContender {
     private func advance(_ own: ContenderName) async throws(ZooKeeperError) -> Leases? {
         // Evaluate the listings immediately, so that a waiter does not keep long lists in memory.
         switch try await readState(from: own).place(of: own, wanting: permits, ownHolds: TaskHolds.names) {
-        case .free(let limitVersion):
-            guard try await attempt.isWindowOpen(), let leases = try await take(own, limitVersion) else { return nil }
+        case .free(let limit, let version):
+            guard try await attempt.isWindowOpen(), let leases = try await take(own, limit, version) else { return nil }
             return try await attempt.isWindowOpen() ? leases : nil
         case .behind where attempt.isTry, .full where attempt.isTry, .blocked where attempt.isTry: try await leave(own)
         case .behind(let other): try await wait(own, behind: other)
@@ -134,15 +134,13 @@ final class SemaphoreContender {
         }
     }
 
-    /// Warns once for each attempt if more leases are held than this client's fixed limit allows.
+    /// Warns once for each attempt if more leases are held than the fixed limit of one of their holders allows.
     private func reportOtherLimit(in state: SemaphoreState) {
-        guard !hasReportedOtherLimit, let count = state.excessLeaseCount, case .fixed(let limit) = plan.limit else {
-            return
-        }
+        guard !hasReportedOtherLimit, let (count, limit) = state.excess else { return }
         hasReportedOtherLimit = true
         let reason =
-            "\(count) leases are held although this client's limit is \(limit), so another client has a higher limit; "
-            + "give all clients the same limit, or store it in a node"
+            "\(count) leases are held although a holder's limit is \(limit), so a client of Curator or of an earlier "
+            + "release has a higher limit"
         client.tell(RecipeEvent(.failed, of: "semaphore", at: plan.path, reason: reason))
     }
 
@@ -215,8 +213,10 @@ final class SemaphoreContender {
     /// Deletes the queue node and creates the leases in one transaction, provided that the limit has not changed.
     ///
     /// - Returns: `nil` if the servers rejected the transaction and the caller should read the state again.
-    private func take(_ own: ContenderName, _ limitVersion: Int32?) async throws(ZooKeeperError) -> Leases? {
-        let leases = plan.leaseNodes(permits, of: id, number: own.sequence)
+    private func take(_ own: ContenderName, _ limit: LeaseLimit, _ limitVersion: Int32?) async throws(ZooKeeperError)
+        -> Leases?
+    {
+        let leases = plan.leaseNodes(permits, of: id, number: own.sequence, under: limit)
         let notifier = watcher.shortcuts?.granted(node(own), isFirst: true)
         let receipt = isReceiptRefused ? [] : notifier?.receipt(isLate: false) ?? []
         var operations = receipt + [.delete(node(own))]
@@ -256,8 +256,8 @@ final class SemaphoreContender {
     /// Looks for nodes with the attempt's id after a lost reply. Returns the leases if they were created.
     private func find() async throws(ZooKeeperError) -> Leases? {
         let (leases, queued) = try await readState().nodes(of: id)
-        if let lease = leases.first {
-            let paths = plan.leaseNodes(permits, of: id, number: lease.sequence)
+        if let lease = leases.first, let limit = LeaseLimit(lease: lease.text) {
+            let paths = plan.leaseNodes(permits, of: id, number: lease.sequence, under: limit)
             if leases.count == permits, let stat = try await client.exists(paths[0]),
                 stat.ephemeralOwner == client.sessionID
             {
@@ -294,14 +294,16 @@ final class SemaphoreContender {
     /// Waits until leases are given back or the limit is raised.
     private func waitForLeases(_ own: ContenderName) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
-            let taken = try await attempt.watchChildren(of: plan.leases).names.count
+            let taken = try await attempt.watchChildren(of: plan.leases).names
             let limit =
                 switch plan.limit {
-                case .fixed(let limit): limit
+                case .fixed(let limit): LeaseLimit(number: limit, isStored: false)
                 case .shared(let path, _):
-                    try SharedLimit.decode(try await attempt.watchData(at: path).bytes, at: path)
+                    LeaseLimit(
+                        number: try SharedLimit.decode(try await attempt.watchData(at: path).bytes, at: path),
+                        isStored: true)
                 }
-            if limit - taken < permits { try await wait(own) }
+            if limit.lowest(with: taken) - taken.count < permits { try await wait(own) }
         } catch {
             guard error.code == .noNode else { throw error }
             // A missing node cannot be watched this way, so create the leases' parent. The next read creates a missing
@@ -313,7 +315,7 @@ final class SemaphoreContender {
     /// Watches the attempt's own node as well, and waits until any of the attempt's watches fires.
     private func wait(_ own: ContenderName) async throws(ZooKeeperError) {
         guard try await watcher.watchOwnNode(node(own)) else { return phase = .queued(own) }
-        while try await attempt.wait(upTo: report?.interval) == nil { _ = try await readState(from: own) }
+        while try await attempt.wait(recheckingAfter: report?.interval) == nil { _ = try await readState(from: own) }
     }
 
     // MARK: - Leaving

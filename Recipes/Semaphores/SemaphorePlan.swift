@@ -6,7 +6,7 @@ import RecipeLayouts
 struct SemaphorePlan: Sendable {
     /// Where the maximum number of leases is defined.
     enum Limit: Sendable {
-        /// Each client passes the limit itself, and all clients must pass the same number.
+        /// The client passes the limit itself.
         case fixed(Int)
         /// The limit is stored as four bytes in the node at this path, which is created with the initial value if it is
         /// missing.
@@ -26,11 +26,9 @@ struct SemaphorePlan: Sendable {
     func queueNode(of attempt: AttemptID) -> String { locks + "/_c_\(attempt.text)-lock-" }
 
     /// Returns the paths of `count` leases for an attempt whose queue node has the sequence number `number`.
-    func leaseNodes(_ count: Int, of attempt: AttemptID, number: Int32) -> [String] {
-        let padded = ContenderName.digits(of: number)
-        return (0..<count).map { place in
-            leases + "/_c_\(attempt.text)-\(place == 0 ? "" : "\(place + 1)-")\(ContenderMarks.lease)\(padded)"
-        }
+    func leaseNodes(_ count: Int, of attempt: AttemptID, number: Int32, under limit: LeaseLimit) -> [String] {
+        let end = "\(limit.text)-\(ContenderMarks.lease)\(ContenderName.digits(of: number))"
+        return (0..<count).map { place in leases + "/_c_\(attempt.text)-\(place == 0 ? "" : "\(place + 1)-")\(end)" }
     }
 }
 

@@ -6,8 +6,9 @@ import RecipeLayouts
 struct SemaphoreState {
     /// The situation of one contender in the semaphore's queue.
     enum Place: Equatable {
-        /// The contender is first, and enough leases are free. The value is the version of the limit's node, if any.
-        case free(limitVersion: Int32?)
+        /// The contender is first, and enough leases are free. The values are this client's limit, and the version of
+        /// the limit's node, if any.
+        case free(LeaseLimit, version: Int32?)
         /// The contender must wait for this direct predecessor.
         case behind(ContenderName)
         /// The contender is first, but too few leases are free.
@@ -40,18 +41,22 @@ struct SemaphoreState {
 
     private let queue: [String]
     private let leases: [String]
-    private let limit: Int
+    private let ownLimit: LeaseLimit
     private let limitVersion: Int32?
+
+    /// The lowest of this client's limit and the holders' limits.
+    private var limit: Int { ownLimit.lowest(with: leases) }
 
     /// Returns `nil` if the limit's node is missing, or exists only as an empty parent of other nodes.
     init?(queue: [String], leases: [String], limit node: NodeData?, of plan: SemaphorePlan) throws(ZooKeeperError) {
         self.queue = queue
         self.leases = leases
         switch plan.limit {
-        case .fixed(let number): (limit, limitVersion) = (number, nil)
+        case .fixed(let number): (ownLimit, limitVersion) = (LeaseLimit(number: number, isStored: false), nil)
         case .shared(let path, _):
             guard let node, !node.stat.isOnlyParent else { return nil }
-            (limit, limitVersion) = (try SharedLimit.decode(node.bytes, at: path), node.stat.version)
+            ownLimit = LeaseLimit(number: try SharedLimit.decode(node.bytes, at: path), isStored: true)
+            limitVersion = node.stat.version
         }
     }
 
@@ -60,12 +65,14 @@ struct SemaphoreState {
         limit - leases.count >= permits && !queue.contains { ContenderName($0) != nil }
     }
 
-    /// The number of granted leases if it exceeds a fixed limit, which proves that another client has a higher limit.
-    var excessLeaseCount: Int? {
-        guard limitVersion == nil, leases.count > limit else { return nil }
+    /// The number of granted leases and the lowest fixed limit of a holder, if the leases exceed that limit. Only a
+    /// client that does not read the limits in the leases' names can cause this.
+    var excess: (leases: Int, limit: Int)? {
+        let limit = LeaseLimit.highest.lowest(with: leases)
+        guard leases.count > limit else { return nil }
         // Curator's first waiter creates its lease before it is granted.
         let granted = leases.count - (leases.allSatisfy { LeaseMarks.isGranted(Array($0.utf8)[...]) } ? 0 : 1)
-        return granted > limit ? granted : nil
+        return granted > limit ? (granted, limit) : nil
     }
 
     /// The place of a node in the queue.
@@ -74,10 +81,10 @@ struct SemaphoreState {
     func place(of own: ContenderName, wanting permits: Int, ownHolds: Set<NodeName>) -> Place {
         guard let place = ContenderPlace(of: own, isShared: false, among: queue) else { return .gone }
         if let predecessor = place.predecessor { return .behind(predecessor) }
-        if limit - leases.count >= permits { return .free(limitVersion: limitVersion) }
+        if limit - leases.count >= permits { return .free(ownLimit, version: limitVersion) }
         // Only a fixed limit can cause a self-deadlock, because a limit in a node may still be raised.
-        let isBlocked = limitVersion == nil && limit - leases.count { ownHolds.contains($0) } < permits
-        return isBlocked ? .blocked : .full
+        let held = leases.filter { ownHolds.contains($0) }
+        return (ownLimit.isStored ? .highest : ownLimit).lowest(with: held) - held.count < permits ? .blocked : .full
     }
 
     /// Returns the position of `own`. The number ahead counts the earlier waiters plus the leases that must be returned

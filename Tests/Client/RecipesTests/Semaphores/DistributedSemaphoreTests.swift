@@ -10,18 +10,43 @@ import VirtualTime
 
 @Suite("Semaphore", .virtual)
 struct DistributedSemaphoreTests {
-    @Test("A client warns when more leases are held than its fixed limit allows", arguments: [1, 2])
-    func otherLimit(held: Int) async throws {
+    @Test("A client warns only when another library has exceeded a holder's limit", arguments: [1, 2])
+    func otherLimit(foreignLeases: Int) async throws {
         try await Live.run { live in
             let recorder = ClientRecorder()
-            let grant = try await DistributedSemaphore(try await live.connect(), at: live.path, limit: 2)
-                .acquire(permits: held)
-            let semaphore = DistributedSemaphore(
-                try await live.connect(options: recorder.options), at: live.path, limit: 1)
-            #expect(try await semaphore.tryAcquire() == nil)
+            let client = try await live.connect(options: recorder.options)
+            let grant = try await DistributedSemaphore(client, at: live.path, limit: 1).acquire()
+            // The last of these is the lease that Curator's first waiter creates in advance.
+            for _ in 0..<foreignLeases {
+                try await client.create(live.path + "/leases/lease-", mode: .ephemeralSequential)
+            }
+            #expect(try await DistributedSemaphore(client, at: live.path, limit: 9).tryAcquire() == nil)
             let warnings = recorder.recipes.values.filter { $0.kind == .failed }.compactMap(\.reason)
-            #expect(warnings.map { $0.hasPrefix("2 leases are held") } == (held == 2 ? [true] : []))
+            #expect(warnings.map { $0.hasPrefix("2 leases are held") } == (foreignLeases == 2 ? [true] : []))
             await grant.release()
+        }
+    }
+
+    @Test(
+        "A client with a higher limit obeys a holder's limit until that holder has left",
+        arguments: [(false, false), (true, false), (false, true)])
+    func differentLimits(isLowStored: Bool, isHighStored: Bool) async throws {
+        try await Live.run { live in
+            func semaphore(_ limit: Int, isStored: Bool) async throws -> DistributedSemaphore {
+                let (client, path) = (try await live.connect(), live.path + "/s")
+                return isStored
+                    ? DistributedSemaphore(client, at: path, limitAt: live.path + "/limit", initially: Int32(limit))
+                    : DistributedSemaphore(client, at: path, limit: limit)
+            }
+            let high = try await semaphore(4, isStored: isHighStored)
+            let low = try await semaphore(2, isStored: isLowStored).acquire()
+            let second = try await high.acquire()
+            #expect(try await high.tryAcquire() == nil)
+            let waiting = startTask { try await high.acquire(permits: 3) }
+            try await until { try await high.contenders().count == 3 }
+            #expect(try await high.contenders().map(\.isHolder) == [true, true, false])
+            await low.release()
+            #expect(try await waiting.value.isHeld && second.isHeld)
         }
     }
 

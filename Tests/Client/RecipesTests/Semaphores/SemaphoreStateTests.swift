@@ -31,7 +31,9 @@ struct SemaphoreStateTests {
     @Test("The first semaphore waiter is granted only if all its permits are free; the others wait for a predecessor")
     func places() throws {
         let own = Names.name(5)
-        #expect(try Self.place([own, Names.other(6)], [Self.leases[0]]) == .free(limitVersion: nil))
+        #expect(
+            try Self.place([own, Names.other(6)], [Self.leases[0]])
+                == .free(LeaseLimit(number: 2, isStored: false), version: nil))
         #expect(try Self.place([own], [Self.leases[0]], wanting: 2) == .full)
         #expect(try Self.place([own], Self.leases) == .full)
         let before = try #require(ContenderName(Names.other(4)))
@@ -49,6 +51,26 @@ struct SemaphoreStateTests {
         #expect(try Self.place(queue, Self.leases, ownHolds: Self.leases, limit: shared, node: [0, 0, 0, 2]) == .full)
     }
 
+    @Test("The limit in a lease's name is read back, and the names of Curator and earlier releases state none")
+    func names() {
+        let id = "_c_c0c1a701-0000-4000-8000-000000000004"
+        for limit in [LeaseLimit(number: 4, isStored: false), .init(number: .max, isStored: true)] {
+            for place in ["", "2-"] {
+                #expect(LeaseLimit(lease: "\(id)-\(place)\(limit.text)-lease-0000000005") == limit)
+            }
+        }
+        for head in ["", "\(id)-", "\(id)-2-", "\(id)-max-", "\(id)-max99999999999999999999-"] {
+            #expect(LeaseLimit(lease: head + "lease-0000000005") == nil, "\(head)")
+        }
+    }
+
+    @Test("A task is deadlocked by the lower limit of a lease that it holds, but only waits for another holder's")
+    func lowerLimit() throws {
+        let (queue, leases) = ([Names.name(5)], [Names.other(1, "max1-lease-")])
+        #expect(try Self.place(queue, leases) == .full)
+        #expect(try Self.place(queue, leases, ownHolds: leases) == .blocked)
+    }
+
     @Test("A semaphore's tryAcquire needs an empty queue and enough free permits")
     func tries() throws {
         #expect(try #require(try Self.picture(["config"], [Self.leases[0]])).isFree(for: 1))
@@ -61,7 +83,7 @@ struct SemaphoreStateTests {
         let shared = SemaphorePlan.Limit.shared("/limit", initially: 1)
         let queue = [Names.name(5)]
         let place = try Self.place(queue, [], limit: shared, node: [0, 0, 0, 1])
-        #expect(place == .free(limitVersion: Stat.fresh.version))
+        #expect(place == .free(LeaseLimit(number: 1, isStored: true), version: Stat.fresh.version))
         #expect(try Self.picture(queue, [], limit: shared).map { _ in true } == nil)
         for length in [0, 3, 5] {
             #expect(throws: ZooKeeperError(.badConfiguration, path: "/limit")) {

@@ -7,7 +7,7 @@ import Recipes
 package enum SemaphoreTool: ToolCommand {
     static let limit = OptionSpecification(
         "--limit", short: "-n", value: "NUMBER",
-        help: "number of leases; every client must give the same number, unless all use --limit-node")
+        help: "number of leases; if the holders give different numbers, the lowest applies")
     static let limitNode = OptionSpecification(
         "--limit-node", value: "NODE",
         help: "node that contains the limit; if it is missing, it is created with --limit, or else with 1")

@@ -39,14 +39,14 @@ struct SemaphoreToolTests {
         }
     }
 
-    @Test("`semaphore` warns when other clients hold more leases than its own limit allows")
+    @Test("`semaphore` obeys the lower limit of a holder")
     func otherLimit() async throws {
         try await withServer { server in
             try await withZooKeeperClient(connectedTo: server.connectString) { client in
-                let lease = try await DistributedSemaphore(client, at: "/s", limit: 3).acquire(permits: 2)
+                let lease = try await DistributedSemaphore(client, at: "/s", limit: 2).acquire(permits: 2)
                 let tool = ToolFixture(server: server.connectString)
-                let result = await tool.runPatiently(["semaphore", "/s", "--limit", "1", "--try", "--", "true"])
-                #expect(result.status == 4 && result.errors.contains("another client has a higher limit"))
+                let result = await tool.runPatiently(["semaphore", "/s", "--limit", "3", "--try", "--", "true"])
+                #expect(result.status == 4)
                 await lease.release()
             }
         }

@@ -1,5 +1,6 @@
 public import ConclaveClient
 public import ConclaveCore
+import RecipeLayouts
 
 /// A gate at which all clients wait while it is closed.
 ///
@@ -13,6 +14,7 @@ public import ConclaveCore
 /// - **Guarantee**: `pass` returns only after the gate was open at some moment. Waiters may miss a gate that opens only
 ///   briefly.
 /// - **Layout**: the node exists while the gate is closed, as in Curator's `DistributedBarrier` and kazoo's `Barrier`.
+///   Its data is `closed gate`, followed by any identity.
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session. The
 ///   gate stays as it is, unless it was closed with `whileSessionLasts`.
 /// - **Cancellation** and deadlines end waiting; nothing is left behind. If a call that closes or opens the gate is
@@ -41,22 +43,17 @@ public struct Gate: Sendable {
     ///
     /// - Parameters:
     ///   - whileSessionLasts: whether the gate reopens when this client's session ends.
-    ///   - identity: the node's data, such as who closed it and why.
+    ///   - identity: a text to store in the node, such as who closed the gate and why.
     /// - Throws: `nodeExists` if the gate is closed only while a session lasts, and could open sooner than this call
     ///   asks; `dataInconsistency` if the node belongs to another recipe or is the parent of one; the error of a failed
     ///   request.
     public func close(whileSessionLasts: Bool = false, identity: String = "") async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path, acl: acl) { attempt throws(ZooKeeperError) in
-            let (data, mode): ([UInt8], CreateMode) = (
-                Array(identity.utf8), whileSessionLasts ? .ephemeral : .persistent
-            )
+            let mode: CreateMode = whileSessionLasts ? .ephemeral : .persistent
             try await attempt.repeating { () throws(ZooKeeperError) in
                 for _ in 0..<RecipeLimits.attempts.value {
-                    if try await attempt.make(path, data, mode) { return }
-                    guard let found = try await attempt.client.exists(path) else { continue }
-                    // Reject another recipe's node. A mere parent may be a container, whose automatic removal would
-                    // open the gate.
-                    guard found.version == 0, !found.isOnlyParent else { throw foreign }
+                    if try await attempt.make(path, RecipeMarks.gate(closedBy: identity), mode) { return }
+                    guard let found = try await closing(attempt.client) else { continue }
                     if !found.isOfSession || whileSessionLasts && found.ephemeralOwner == attempt.client.sessionID {
                         return
                     }
@@ -71,30 +68,44 @@ public struct Gate: Sendable {
         }
     }
 
+    /// Returns the `Stat` of the node that is in the way of a closing, and throws if it belongs to another recipe. A
+    /// mere parent may be a container, whose automatic removal would open the gate.
+    private func closing(_ client: ZooKeeperClient) async throws(ZooKeeperError) -> Stat? {
+        do throws(ZooKeeperError) {
+            guard let node = try await client.dataIfPresent(at: path) else { return nil }
+            guard RecipeMarks.mayBeGate(node.bytes, node.stat) else { throw foreign }
+            return node.stat
+        } catch let error where error.code == .noAuth {
+            // Another user may have closed the gate. Closing it again changes nothing, so the `Stat` is proof enough.
+            guard let found = try await client.exists(path) else { return nil }
+            guard found.version == 0, !found.isOnlyParent else { throw foreign }
+            return found
+        }
+    }
+
     private var foreign: ZooKeeperError {
         ZooKeeperError(
             .dataInconsistency, path: path,
-            message: "the node is not a gate; it belongs to another recipe or is the parent of one")
+            message: "the node is not marked as a gate, so it may belong to another recipe; "
+                + "if you know that it is a gate, delete it in the shell")
     }
 
     /// Opens the gate for all clients. Does nothing if it is open already. A retry after a lost reply leaves a later
     /// closing alone.
     ///
-    /// - Throws: `dataInconsistency` if the node's data has been changed. A gate never changes its data, so such a node
-    ///   belongs to another recipe and is not deleted.
+    /// It deletes only a node that ``close(whileSessionLasts:identity:)`` has marked, or one that looks like a gate of
+    /// kazoo or Curator: it is empty or holds an IP address, and has never been written or had a child.
+    ///
+    /// - Throws: `dataInconsistency` at any other node; `noAuth` if the client may not read or delete the node.
     public func open() async throws(ZooKeeperError) {
         try await Attempt.run(sessions, at: path) { attempt throws(ZooKeeperError) in
             var closing: Zxid?
             try await attempt.repeating { () throws(ZooKeeperError) in
-                do throws(ZooKeeperError) {
-                    guard let found = try await attempt.client.exists(path, consistency: .latest),
-                        found.czxid == closing ?? found.czxid
-                    else { return }
-                    closing = found.czxid
-                } catch let error where error.code == .noAuth && closing == nil {
-                    // A client that may not read the node gets one try.
-                    closing = .zero
-                }
+                guard let node = try await attempt.client.dataIfPresent(at: path, consistency: .latest),
+                    node.stat.czxid == closing ?? node.stat.czxid
+                else { return }
+                guard RecipeMarks.mayBeGate(node.bytes, node.stat) else { throw foreign }
+                closing = node.stat.czxid
                 do throws(ZooKeeperError) {
                     try await attempt.client.delete(path, version: 0)
                 } catch {

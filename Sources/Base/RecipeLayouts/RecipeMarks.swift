@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// The names and data by which a recipe without fixed children is recognised.
 package enum RecipeMarks {
     /// The name of the pin, a persistent child that stops the server from deleting a container that holds a recipe's
@@ -7,6 +9,37 @@ package enum RecipeMarks {
     /// The data that marks a node whose sequence numbers serve as ids. It is neither 4 nor 8 bytes long, so that no
     /// version of Conclave mistakes the node for a counter.
     package static let sequentialIDs = Array("sequential ids".utf8)
+
+    private static let gate = "closed gate"
+
+    /// Returns the data of a closed gate: `closed gate`, or `closed gate: IDENTITY`.
+    package static func gate(closedBy identity: String) -> [UInt8] {
+        Array((identity.isEmpty ? gate : "\(gate): \(identity)").utf8)
+    }
+
+    /// Returns whether a node is marked as a gate, as ``gate(closedBy:)`` marks it.
+    package static func isGate(_ data: [UInt8], _ stat: Stat) -> Bool {
+        stat.version == 0 && (data.elementsEqual(gate.utf8) || data.starts(with: "\(gate): ".utf8))
+    }
+
+    /// Returns whether a node is marked as a gate, or looks like an unmarked one, which has never been written and has
+    /// never had a child. kazoo and earlier releases leave that node empty, and Curator stores its host's IP address.
+    package static func mayBeGate(_ data: [UInt8], _ stat: Stat) -> Bool {
+        isGate(data, stat) || stat.version == 0 && stat.cversion == 0 && (data.isEmpty || isHostAddress(data))
+    }
+
+    /// Whether data has the form of Java's `InetAddress.getHostAddress`: four decimal numbers, or eight hexadecimal
+    /// numbers and an optional scope.
+    private static func isHostAddress(_ data: [UInt8]) -> Bool {
+        func numbers(_ text: ArraySlice<UInt8>, separator: Unicode.Scalar) -> [String] {
+            text.split(separator: UInt8(ascii: separator), maxSplits: 8, omittingEmptySubsequences: false)
+                .map { String(decoding: $0, as: UTF8.self) }
+        }
+        let four = numbers(data[...], separator: ".")
+        let eight = numbers(data.prefix { $0 != UInt8(ascii: "%") }, separator: ":")
+        return four.count == 4 && four.allSatisfy { UInt8($0) != nil }
+            || eight.count == 8 && eight.allSatisfy { UInt16($0, radix: 16) != nil }
+    }
 
     /// The child that opens a double barrier.
     package static let readyName = "ready"

@@ -106,7 +106,7 @@ struct StateWorkload: Sendable {
             try await gate.open()
         } catch {
             program.judge(error)
-            guard error.code == .notEmpty else { return }
+            guard error.code == .notEmpty || error.code == .dataInconsistency else { return }
         }
         program.journal.gateOpenings[number] = program.moment()
     }

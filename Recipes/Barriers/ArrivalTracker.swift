@@ -90,12 +90,12 @@ final class ArrivalTracker {
         version = children.stat.version
         // Another member may have opened the barrier since the caller last checked.
         if let sign, children.names.contains(sign) { return .open }
-        let members = children.names.filter { $0.hasPrefix(prefix) && $0 != LastingNode.pinName }
-        guard members.contains(member), let first = members.min() else {
-            throw ZooKeeperError(.holdLost, path: own, message: "another client removed the member's node")
+        let members = children.names.filter {
+            $0.utf8.starts(with: prefix.utf8) && $0 != LastingNode.pinName && !DoubleBarrierNodes.isLatecomer($0)
         }
+        guard members.contains(member), let first = members.min() else { throw DoubleBarrierNodes.removed(own) }
         if breaks {
-            let baseline = departures ?? DepartureCount(children)
+            let baseline = departures ?? DoubleBarrierNodes.departures(from: children)
             departures = baseline
             if baseline.hasLost(children) { return .broken }
         }

@@ -20,9 +20,10 @@ public import ConclaveCore
 ///   having left.
 /// - **Cancellation** and deadlines end the wait and remove the member's node.
 /// - **Latecomers**: a member that arrives while a round is running joins that round. The members that have already
-///   begun to leave do not wait for it, and it never waits for the members of the next round.
-/// - **Failed rounds**: the node `ready` is valid only while at least one member that joined before its creation is
-///   still present. Otherwise the next member removes `ready`.
+///   begun to leave do not wait for it, and it never waits for the members of the next round. Its node is renamed to
+///   `<id>-late`, so that it neither counts as an arrival for the next round nor breaks that round.
+/// - **Failed rounds**: the node `ready` is valid only while at least one member for which it was created is still
+///   present. Otherwise the next member removes `ready`.
 /// - **Session loss**: a member that waits to enter throws. With an `EnsembleClient`, a member that waits to leave
 ///   keeps waiting on the next session.
 /// - **Unknown outcome**: if a member gives up or fails after it has joined, the others may still have counted it and
@@ -105,20 +106,24 @@ public struct DoubleBarrier: Sendable {
             attempt throws(ZooKeeperError) in
             var hasJoined = false
             let runningRound: Zxid?
+            var mayBeRenamed = false
             do throws(ZooKeeperError) {
                 let departures = breaks ? try await departures(nodes, attempt) : nil
                 let (created, first) = try await createMemberNode(nodes, attempt)
                 hasJoined = true
-                runningRound = try await awaitOthers(nodes, since: created, first, departures, attempt)
+                runningRound = try await awaitOthers(nodes, since: created, first, departures, &mayBeRenamed, attempt)
             } catch {
                 if error.isSessionOver { throw error.afterWrite(if: hasJoined) }
                 let removal = nodes.withdraw(with: attempt.client, after: error)
+                if mayBeRenamed { nodes.asLatecomer.withdraw(with: attempt.client, after: error) }
                 // Wait for the removal. A node deleted after this call has reported the break might break the next
                 // attempt too.
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }
                 throw error.afterWrite(if: hasJoined && error.code != .barrierBroken)
             }
-            return DoubleBarrierMember(sessions, client: attempt.client, nodes: nodes, joining: runningRound)
+            return DoubleBarrierMember(
+                sessions, client: attempt.client, nodes: runningRound == nil ? nodes : nodes.asLatecomer,
+                joining: runningRound)
         }
     }
 
@@ -151,10 +156,11 @@ public struct DoubleBarrier: Sendable {
 
     /// Waits until `count` members are present. This member's node has the zxid `created`.
     ///
+    /// - Parameter mayBeRenamed: is `true` from when the request to enter as a latecomer is sent until it has failed.
     /// - Returns: the zxid at which the round opened, if this member has joined it only afterwards.
     private func awaitOthers(
         _ nodes: DoubleBarrierNodes, since created: Zxid, _ first: FirstReads?, _ departures: DepartureCount?,
-        _ attempt: Attempt
+        _ mayBeRenamed: inout Bool, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Zxid? {
         var asked = first
         var members = arrivalTracker(nodes, departures)
@@ -163,15 +169,21 @@ public struct DoubleBarrier: Sendable {
         var runningRound: Zxid?
         // `badVersion` means that the round has ended since the members were listed.
         try await attempt.until(despite: [.badVersion]) { () throws(ZooKeeperError) -> Void? in
+            if mayBeRenamed, try await attempt.client.exists(nodes.asLatecomer.own) != nil { return () }
+            (runningRound, mayBeRenamed) = (nil, false)
             let look = asked.take()
             if let ready = try await attempt.watchExists(nodes.ready, asked: look?.ready) {
-                if ready.czxid < created, try await !nodes.confirm(ready, attempt.client) {
-                    // A stale `ready` node was removed. Restart the count of departures, so that its deletion is
-                    // not mistaken for a lost member.
+                if ready.czxid < created, case let round = try await nodes.confirm(ready, attempt.client),
+                    round != .broken
+                {
+                    // If this member misses the round, it restarts the count of departures, so that the deletion of
+                    // `ready` is not mistaken for a lost member.
                     members = arrivalTracker(nodes, nil)
-                    return nil
+                    guard case .running(let original) = round else { return nil }
+                    (runningRound, mayBeRenamed) = (ready.czxid, true)
+                    mayBeRenamed = try await nodes.enterLate(beside: original, data: Array(identity.utf8), attempt)
+                    return mayBeRenamed ? () : nil
                 }
-                if ready.czxid < created { runningRound = ready.czxid }
             } else {
                 // The end of a round writes the parent. It can come between the create and the first reads.
                 if mayBeAwaited, try await (look?.members.value()).map({ $0.stat.mzxid > created }) ?? true {
@@ -254,9 +266,11 @@ public struct DoubleBarrier: Sendable {
                 // Read the latest state. With a lagging server's listing, departures from an earlier round would appear
                 // to break this round.
                 let before = try await attempt.client.children(of: path, consistency: .latest)
-                guard before.names.contains(DoubleBarrierNodes.readyName) else { return DepartureCount(before) }
+                guard before.names.contains(DoubleBarrierNodes.readyName) else {
+                    return DoubleBarrierNodes.departures(from: before)
+                }
                 if let ready = try await attempt.client.exists(nodes.ready),
-                    try await nodes.confirm(ready, attempt.client)
+                    try await nodes.confirm(ready, attempt.client) != .over
                 {
                     return nil
                 }

@@ -147,9 +147,7 @@ public final class DoubleBarrierMember: Sendable {
             // The last member has left, and the server has removed the empty container.
         }
         guard known.withLock({ $0 == nil }), children?.names.contains(nodes.member) != true else { return children }
-        guard attempt.client !== client else {
-            throw ZooKeeperError(.holdLost, path: nodes.own, message: "another client removed the member's node")
-        }
+        guard attempt.client !== client else { throw DoubleBarrierNodes.removed(nodes.own) }
         // This member's node expired with its session. If `ready` is gone too, the round is over and any members
         // present belong to the next round.
         return children?.names.contains(DoubleBarrierNodes.readyName) == true ? children : nil
@@ -179,7 +177,7 @@ extension DoubleBarrierNodes {
         let others = known ?? Set(names: members)
         known = others
         let remaining = members.filter { others.contains($0) }
-        guard let first = remaining.first, let last = remaining.last else {
+        guard let first = remaining.min(), let last = remaining.max() else {
             // If no members are present at all, delete a leftover `ready`: no other member will, and it cannot belong
             // to a new round.
             return .end(isReady && members.isEmpty ? [ready] : [])

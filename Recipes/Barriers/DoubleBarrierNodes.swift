@@ -7,6 +7,7 @@ import RecipeLayouts
 /// ```
 /// path                   a container; its version counts the rounds that have ended
 /// ├─ 1f0e…-…             ephemeral: a member; its data is its identity
+/// ├─ 7ac3…-…-late        ephemeral: a latecomer, which has entered a round that was already open
 /// └─ ready               persistent: all have entered
 /// ```
 package struct DoubleBarrierNodes: Hashable, Sendable {
@@ -28,9 +29,24 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
 
     package func node(_ name: String) -> String { NodePath.text(of: name, below: path) }
 
-    /// Returns the names of the children that are members, sorted.
+    private static let lateMark = "-late"
+
+    /// The nodes of this member once it has entered as a latecomer.
+    var asLatecomer: DoubleBarrierNodes { DoubleBarrierNodes(path: path, member: member + Self.lateMark) }
+
+    /// Whether a member has entered as a latecomer. It can outlast its round, and is no arrival for any later round.
+    static func isLatecomer(_ name: String) -> Bool {
+        name.utf8.suffix(lateMark.utf8.count).elementsEqual(lateMark.utf8)
+    }
+
+    /// Returns the names of the children that are members.
     package static func members(_ children: [String]) -> [String] {
-        children.filter { $0 != readyName && $0 != LastingNode.pinName }.sorted()
+        children.filter { $0 != readyName && $0 != LastingNode.pinName }
+    }
+
+    /// Returns the baseline for detecting departures. Latecomers of earlier rounds may leave without breaking this one.
+    static func departures(from children: Children) -> DepartureCount {
+        DepartureCount(children, leaving: Set(names: children.names.filter(isLatecomer)))
     }
 
     /// Filters a listing, dropping non-ephemeral children that belong to other recipes nested below the barrier.
@@ -39,7 +55,7 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
     static func withoutForeignNodes(
         _ children: Children, of path: String, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Children {
-        let unknown = members(children.names).filter { !isID($0) }
+        let unknown = members(children.names.filter { !isID($0) })
         guard !unknown.isEmpty else { return children }
         let nodes = try await client.dataOfMany(unknown.map { NodePath.text(of: $0, below: path) })
         let foreignNodes = Set(names: zip(unknown, nodes).filter { $0.1?.stat.isOfSession != true }.map { $0.0 })
@@ -48,28 +64,72 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
 
     /// Whether a name begins with a UUID, with or without its dashes.
     private static func isID(_ name: String) -> Bool {
-        let digits = name.prefix(36).filter { $0 != "-" }.prefix(32)
-        return digits.count == 32 && digits.allSatisfy(\.isHexDigit)
+        var digits = 0
+        for byte in name.utf8.prefix(36) where byte != UInt8(ascii: "-") {
+            switch byte {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "f"),
+                UInt8(ascii: "A")...UInt8(ascii: "F"):
+                digits += 1
+            default: return false
+            }
+            if digits == 32 { return true }
+        }
+        return false
     }
 
-    /// Checks that `ready` is valid: it marks the barrier as broken, or a member older than it is still present. A
-    /// stale `ready`, such as a failed round leaves behind, is deleted.
+    /// What a `ready` node stands for.
+    enum Round: Equatable {
+        /// The round is running, because the member at this path, for which it opened, is still present.
+        case running(original: String)
+        case broken
+        /// That `ready` node is gone, so the caller has to check again.
+        case over
+    }
+
+    /// Checks that `ready` is valid: it marks the barrier as broken, or a member for which it opened is still present.
+    /// A stale `ready`, such as a failed round leaves behind, is deleted.
     ///
     /// - Parameter found: the `Stat` of `ready` as the caller read it.
-    /// - Returns: `false` if that `ready` node is gone, so that the caller has to check again.
-    func confirm(_ found: Stat, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
+    func confirm(_ found: Stat, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Round {
         do throws(ZooKeeperError) {
             let children = try await client.children(of: path)
-            let members = try await client.dataOfMany(Self.members(children.names).map(node))
+            let paths = Self.members(children.names).filter { !Self.isLatecomer($0) }.map(node)
+            let members = try await client.dataOfMany(paths)
             let sign = try await client.data(at: ready)
-            guard sign.stat.czxid == found.czxid else { return false }
-            let isInUse = members.contains { $0.map { $0.stat.isOfSession && $0.stat.czxid < found.czxid } == true }
-            if isInUse || sign.bytes == Self.broken { return true }
+            guard sign.stat.czxid == found.czxid else { return .over }
+            if sign.bytes == Self.broken { return .broken }
+            // The listing is sorted, and the member with the lowest name leaves last.
+            for case (let path, let member?) in zip(paths, members)
+            where member.stat.isOfSession && member.stat.czxid < found.czxid {
+                return .running(original: path)
+            }
             try await remove([ready], endingRoundOf: children.stat, client)
         } catch let error where error.code == .noNode || error.code == .badVersion {
             // Another member has ended the round.
         }
-        return false
+        return .over
+    }
+
+    /// Enters a running round by renaming this member's node, provided that the round is still running. Every listing
+    /// after the round's end then shows the member as a latecomer.
+    ///
+    /// - Returns: `false` if the round may have ended, so that the caller has to check again.
+    func enterLate(beside original: String, data: [UInt8], _ attempt: Attempt) async throws(ZooKeeperError) -> Bool {
+        do throws(ZooKeeperError) {
+            try await attempt.client.transaction([
+                .check(ready), .check(original), .create(asLatecomer.own, data, mode: .ephemeral, acl: attempt.acl),
+                .delete(own),
+            ])
+            return true
+        } catch let error where error.code == .noNode {
+            guard error.path == own else { return false }
+            throw Self.removed(own)
+        }
+    }
+
+    /// Returns the error of a member whose node is missing.
+    static func removed(_ node: String) -> ZooKeeperError {
+        ZooKeeperError(.holdLost, path: node, message: "another client removed the member's node")
     }
 
     /// Deletes the given nodes, which include `ready`, and increments the parent's version, so that a delayed request

@@ -147,7 +147,7 @@ struct DoubleBarrierRoundTests {
 
     @Test(
         "A latecomer whose round has ended leaves without waiting for the next round, and does not disturb it",
-        arguments: [1, 2, 3])
+        arguments: [1, 2, 3, 4])
     func latecomer(nextMembers: Int) async throws {
         try await Live.run { live in
             let client = try await live.connect()
@@ -160,18 +160,90 @@ struct DoubleBarrierRoundTests {
                 let late = try await barrier.enter()
                 for task in entering { try await task.value.withdrawAndWait() }
                 await barrier.waitUntilClean()
-                // With three further members, the latecomer's node opens the next round.
+                // The latecomer does not count, so it takes four further members to open the next round.
                 var next = (0..<nextMembers).map { _ in startTask { try await barrier.enter() } }
                 try await until { try await barrier.members() == 1 + nextMembers }
-                if nextMembers == 3 { for task in next { _ = try await task.value } }
+                if nextMembers == 4 { for task in next { _ = try await task.value } }
                 try await late.leave()
                 #expect(try await barrier.members() == nextMembers)
-                #expect(try await (client.exists(path + "/ready") != nil) == (nextMembers == 3))
+                #expect(try await (client.exists(path + "/ready") != nil) == (nextMembers == 4))
                 next += (nextMembers..<4).map { _ in startTask { try await barrier.enter() } }
                 for task in next { _ = try await task.value }
                 let leaving = next.map { task in startTask { try await task.value.leave() } }
                 for task in leaving { try await task.value }
             }
+        }
+    }
+
+    /// Returns a latecomer that has outlasted its round at a barrier for two.
+    private func outlastingMember(of barrier: DoubleBarrier) async throws -> DoubleBarrierMember {
+        let entering = startTask { try await barrier.enter() }
+        let originals = [try await barrier.enter(), try await entering.value]
+        let late = try await barrier.enter()
+        for member in originals { await member.withdrawAndWait() }
+        await barrier.waitUntilClean()
+        return late
+    }
+
+    @Test(
+        "A latecomer that still works lets no member enter alone, however many rounds it outlasts",
+        arguments: ["", "data that keeps the rounds from being counted"])
+    func workingLatecomer(data: String) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            try await client.create(live.path, Array(data.utf8))
+            let barrier = DoubleBarrier(client, at: live.path, count: 2)
+            var latecomers: [DoubleBarrierMember] = []
+            for _ in 0..<3 {
+                latecomers.append(try await outlastingMember(of: barrier))
+                await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
+                    try await barrier.enter(timeout: .zero)
+                }
+                await barrier.waitUntilClean()
+            }
+            #expect(try await barrier.members() == latecomers.count)
+            withExtendedLifetime(latecomers) {}
+        }
+    }
+
+    @Test("The departure of a latecomer does not break the next round")
+    func leavingLatecomer() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let barrier = DoubleBarrier(client, at: live.path, count: 2, breaks: true)
+            let late = try await outlastingMember(of: barrier)
+            let waiting = startTask { try await barrier.together {} }
+            try await client.waitForMembers(2, of: live.path)
+            try await late.leave()
+            try await barrier.together {}
+            try await waiting.value
+        }
+    }
+
+    @Test("A latecomer that loses a reply or is cancelled at any step has one node or none", arguments: [false, true])
+    func interruptedLatecomer(isCancelled: Bool) async throws {
+        try await Live.run { live in
+            let other = DoubleBarrier(try await live.connect(), at: live.path, count: 1)
+            let original = try await other.enter()
+            for step in 1... {
+                let (client, relay) = try await LostConnectionTests.relayed(live)
+                defer { relay.stop() }
+                let (barrier, task) = (DoubleBarrier(client, at: live.path, count: 1), OneShot<Task<Void, any Error>>())
+                let trigger = StepTrigger(at: step) {
+                    if isCancelled { await task.outcome().cancel() } else { relay.loseNextAnswer() }
+                }
+                let entering = startTask {
+                    let late = try await trigger.observe { try await barrier.enter() }
+                    if !isCancelled { #expect(try await other.members() == 2, "step \(step)") }
+                    late.withdraw()
+                }
+                task.fire(entering)
+                if isCancelled { _ = await entering.result } else { try await entering.value }
+                await barrier.waitUntilClean()
+                #expect(try await other.members() == 1, "step \(step)")
+                guard trigger.hasFired else { break }
+            }
+            try await original.leave()
         }
     }
 

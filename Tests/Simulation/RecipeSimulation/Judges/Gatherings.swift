@@ -43,7 +43,9 @@ struct Gatherings: RecipeJudge {
         let members = all.filter { RecipeHistory.name(of: $0.path) != DoubleBarrierNodes.readyName }
         var before = Zxid.zero
         for opening in ready {
-            let round = members.filter { $0.deleted.map { $0 > before } ?? true }
+            // A member that has entered an earlier round is no arrival for this one.
+            let inside = passages.filter { $0.enteredAt.map { $0 < opening.created } ?? false }.map(\.node)
+            let round = members.filter { ($0.deleted.map { $0 > before } ?? true) && !inside.contains($0.path) }
             let count = gathered(round, upTo: opening.created)
             if count < place.meeting { return "it opened at \(opening.created) for \(count) of \(place.meeting)" }
             before = opening.deleted ?? Zxid(rawValue: .max)

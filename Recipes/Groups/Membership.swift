@@ -94,7 +94,7 @@ public final class Membership: Sendable {
                 {
                     return
                 }
-                try await client.setData(at: path, to: payload)
+                try await send(payload, client)
             }
         } catch {
             // If the node is missing or a new session follows, the background task recreates the node with the new
@@ -108,6 +108,38 @@ public final class Membership: Sendable {
             if Task.isCancelled { throw ZooKeeperError(.cancelled, path: path) }
             keeper.finish(error)
             throw lostError(underlying: error)
+        }
+    }
+
+    /// Writes the node. No request can depend on who owns a node, so the write may reach a successor that has taken the
+    /// name since another client deleted this member's node. The reply reveals that.
+    private func send(_ payload: [UInt8], _ client: ZooKeeperClient) async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            guard try await client.setData(at: path, to: payload).ephemeralOwner != client.sessionID else { return }
+        } catch {
+            if error.isOutcomeUnknown { takeBack(payload, client) }
+            throw error
+        }
+        await client.wait(for: takeBack(payload, client))
+        guard isMember else { throw lostError() }
+    }
+
+    /// If another session's node holds this payload from a write, ends the membership and deletes the node. Its owner
+    /// then creates the node again with its own payload.
+    @discardableResult
+    private func takeBack(_ payload: [UInt8], _ client: ZooKeeperClient) -> Task<Void, Never> {
+        client.cleaner.start { [keeper, path] client throws(ZooKeeperError) in
+            guard let node = try await client.dataIfPresent(at: path, consistency: .latest), node.stat.isOfSession,
+                ![client.sessionID, keeper.client.sessionID].contains(node.stat.ephemeralOwner),
+                node.stat.version != 0, node.bytes == payload
+            else { return }
+            let loss = ZooKeeperError(.nodeExists, path: path, message: "another session is a member under that name")
+            if keeper.finish(loss) { keeper.report(loss, "the member has dropped out") }
+            do throws(ZooKeeperError) {
+                try await client.delete(path, version: node.stat.version)
+            } catch let error where error.code == .noNode || error.code == .badVersion {
+                // The successor has left, or has written its own payload again.
+            }
         }
     }
 }

@@ -97,7 +97,7 @@ public struct Group: Sendable {
         } beside: {
             guard let interval else { return }
             // The sleep throws only when the body has ended.
-            while (try? await sessions.runtime.sleep(for: interval)) != nil {
+            while (try? await sessions.runtime.wait(for: interval)) != nil {
                 do throws(ZooKeeperError) {
                     try await membership.beat()
                 } catch {
@@ -119,25 +119,25 @@ public struct Group: Sendable {
     public func join(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> Membership {
-        try await join(as: name, payload: payload, timeout: timeout, isLeftover: nil)
+        try await join(as: name, payload: payload, timeout: timeout, removingLeftover: nil)
     }
 
-    /// - Parameter isLeftover: whether a persistent node with this data may be replaced. Without the closure, such a
-    ///   node keeps the name taken until another client removes it.
+    /// - Parameter remove: removes a persistent node that has the name, or returns `false` if that node belongs to
+    ///   another recipe. Without the closure, such a node keeps the name taken until another client removes it.
     func join(
-        as name: String, payload: [UInt8], timeout: Duration?, isLeftover: (@Sendable ([UInt8]) -> Bool)?
+        as name: String, payload: [UInt8], timeout: Duration?,
+        removingLeftover remove: (@Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Bool)?
     ) async throws(ZooKeeperError) -> Membership {
         let (node, data) = try nodeName(of: name, payload: payload)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         let keeper = KeptNode(.member, sessions, at: NodePath.text(of: node, below: path), acl: acl, payload: data)
         try await keeper.begin(by: deadline) { found throws(ZooKeeperError) in
-            guard !found.isOfSession, let isLeftover else {
+            guard !found.isOfSession, let remove else {
                 return deadline.isImmediate ? .refuse("another session is a member under that name") : .wait
             }
             // A wait for a node that is gone already ends at once.
-            guard let node = try await keeper.client.dataIfPresent(at: keeper.path), node.stat.czxid == found.czxid
-            else { return .wait }
-            return isLeftover(node.bytes) ? .replace : .refuse("another recipe has a persistent node of that name")
+            return try await remove(keeper.client)
+                ? .wait : .refuse("another recipe has a persistent node of that name")
         }
         return Membership(keeper)
     }

@@ -20,7 +20,7 @@ public import ConclaveCore
 /// - **Layout**: an ephemeral node `path/<worker>` holds the report as JSON:
 ///   `{"done":5,"state":"running","text":"","total":9}`. A worker that finishes or fails atomically replaces it with a
 ///   persistent node of the same name. `path/.removed-workers` holds the totals of the workers whose nodes have been
-///   pruned.
+///   pruned or replaced. The sums therefore count every run that has ended, also if its worker runs again.
 /// - **Cancellation**: a cancelled worker is shown as failed even if its body returns, unless the body has called
 ///   ``ProgressWorker/end(_:text:)`` itself.
 /// - **Session loss**: a worker keeps running but cannot report, and is shown as lost. A dashboard throws. With an
@@ -55,8 +55,8 @@ public struct ProgressBoard: Sendable {
     /// Runs the body as a worker: it is shown as running, then as finished, or as failed if the body throws.
     ///
     /// - Parameters:
-    ///   - name: the name of the worker's node. The call replaces a finished worker of that name, and waits for a
-    ///     running one.
+    ///   - name: the name of the worker's node. The call waits for a running worker of that name. It replaces one that
+    ///     has ended, whose units still count in the totals.
     ///   - total: the total number of units; `nil` if it is unknown.
     ///   - text: the initial status text, shown beside the numbers.
     ///   - timeout: how long to wait for the name to become free. `nil` waits indefinitely, and zero does not wait.
@@ -94,12 +94,12 @@ public struct ProgressBoard: Sendable {
         let report = ProgressReport(total: total, text: text)
         let membership = try await group.join(
             as: name, payload: try report.configurationBytes(), timeout: timeout,
-            isLeftover: { ProgressRecords.report(in: $0) != nil })
+            removingLeftover: { client throws(ZooKeeperError) in try await records.retire(name, client) })
         return ProgressWorker(board: self, membership: membership, report: report)
     }
 
     /// Removes the oldest of the finished and failed workers. Their units no longer count in the totals, and neither do
-    /// the units of workers that `keepingFinished` removed earlier.
+    /// the units of the earlier runs that the board no longer shows.
     ///
     /// - Returns: how many were removed.
     @discardableResult

@@ -14,6 +14,8 @@ struct ProgressRecords: Sendable {
     static let tallyName = RecipeMarks.tallyName
     /// The number of records that one transaction removes.
     private static let batchLimit = 32
+    /// The errors of a removal that another worker's write has overtaken.
+    private static let conflicts: [ZooKeeperError.Code] = [.noNode, .badVersion, .nodeExists]
 
     private struct Tally {
         let version: Int32
@@ -88,6 +90,34 @@ struct ProgressRecords: Sendable {
 
     // MARK: - Removing
 
+    /// Moves the record of a worker's earlier run into the tally, where that run would also be on a larger board.
+    ///
+    /// - Returns: `false` if the persistent node of that name holds no report.
+    func retire(_ name: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
+        let path = NodePath.text(of: name, below: group.path)
+        var conflicts = 0
+        while true {
+            // Read the tally first. If another client then replaces the record, the tally's version reveals that.
+            let old = try await client.dataIfPresent(at: tally)
+            guard let record = GroupMember.named(name, node: try await client.dataIfPresent(at: path)),
+                record.session == .none
+            else { return true }
+            guard Self.report(in: record.payload) != nil else { return false }
+            do throws(ZooKeeperError) {
+                let sum = old.map { Tally(version: $0.stat.version, sum: Self.report(in: $0.bytes)) }
+                _ = try await remove([record], addingTo: sum, client)
+                return true
+            } catch let error where Self.conflicts.contains(error.code) {
+                // Another worker has changed the tally or the record, so one of the contenders always makes progress.
+                conflicts += 1
+            }
+            if let pause = CounterNode.pause(afterConflicts: conflicts, random: client.runtime.random()) {
+                // The sleep throws only on cancellation, which the next request reports.
+                try? await client.runtime.sleep(for: pause)
+            }
+        }
+    }
+
     /// Removes the oldest records beyond the limit.
     ///
     /// Of several workers that end together, only one goes on pruning. Otherwise each of them would read all records
@@ -104,8 +134,8 @@ struct ProgressRecords: Sendable {
                     current = try await remove(batch, addingTo: current, client)
                     excess.removeFirst(batch.count)
                 }
-            } catch let error where [.noNode, .badVersion, .nodeExists].contains(error.code) {
-                // A worker that has changed the tally reads the records again, and then sees this worker's record.
+            } catch let error where Self.conflicts.contains(error.code) {
+                // A worker that has changed the tally reads the records again, at the latest when it ends.
                 guard try await client.exists(tally)?.version == current?.version else { return }
             }
         }

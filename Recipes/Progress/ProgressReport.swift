@@ -66,7 +66,7 @@ public struct ProgressSummary: Hashable, Sendable {
     /// The sums of the workers that have ended and are not shown any more.
     let removed: ProgressReport?
 
-    /// The completed units of all workers, including lost workers and workers that `keepingFinished` has removed.
+    /// The completed units of all workers, including lost workers and the ended runs that are not shown any more.
     public var done: Int64 { workers.reduce(removed?.done ?? 0) { $0.addingClamped($1.report.done) } }
 
     /// The total units of all workers; `nil` while any worker's total is unknown.

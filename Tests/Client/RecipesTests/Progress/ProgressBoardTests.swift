@@ -87,6 +87,46 @@ struct ProgressBoardTests {
         }
     }
 
+    @Test(
+        "A worker's earlier run counts in the sums whether or not its record has been pruned", arguments: [1, 100],
+        [ProgressReport.State.finished, .failed])
+    func rerun(keeping limit: Int, _ state: ProgressReport.State) async throws {
+        try await Live.run { live in
+            let board = ProgressBoard(try await live.connect(), at: live.path, keepingFinished: limit)
+            for name in ["a", "b", "a"] {
+                let worker = try await board.start(name, total: 10, timeout: .zero)
+                worker.advance(by: 7)
+                await worker.end(state)
+                await board.group.waitUntilClean()
+            }
+            let summary = try await board.summary()
+            #expect(summary.done == 21 && summary.total == 30)
+        }
+    }
+
+    @Test("Each run is counted once when many workers run again at the same time, and lose replies meanwhile")
+    func concurrentReruns() async throws {
+        try await Live.run { live in
+            let board = ProgressBoard(try await live.connect(), at: live.path)
+            for number in 1...12 { try await board.withWorker("w\(number)") { $0.advance() } }
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for number in 1...12 {
+                    group.addTask {
+                        let (client, relay) = try await LostConnectionTests.relayed(live)
+                        defer { relay.stop() }
+                        let own = ProgressBoard(client, at: live.path)
+                        try await StepTrigger(at: number) { relay.loseNextAnswer() }.observe {
+                            try await own.withWorker("w\(number)") { $0.advance() }
+                        }
+                        await own.group.waitUntilClean()
+                    }
+                }
+                try await group.waitForAll()
+            }
+            #expect(try await board.summary().done == 24)
+        }
+    }
+
     @Test("A worker is recorded as finished when its connection fails at any step")
     func lostConnection() async throws {
         try await Live.run { live in

@@ -18,15 +18,11 @@ class Side:
         self.name, self.server = name, server
         self.connections = {}
         self.sessions = {}
-        self.first_session = None
         self.times = {0: 0}
 
     def add_session(self, session):
         if session not in self.sessions:
-            if self.first_session is None:
-                self.first_session = session
-            # Ids of one server count up by one per session.
-            self.sessions[session] = f"session+{session - self.first_session}"
+            self.sessions[session] = f"session+{len(self.sessions)}"
         return self.sessions[session]
 
     def time(self, zxid, value):

@@ -23,7 +23,7 @@ package struct AccessOptions: Sendable {
     package var superUsers: [String] = []
     /// Whether a client whose login fails goes on without an identity.
     package var keepsFailedClients = false
-    /// Random bytes from which SASL challenges are derived.
+    /// Random bytes from which SASL challenges and session ids are derived.
     package var secret: [UInt8] = []
     package var openNodes = OpenNodes.allow
     /// Whether the machine produces entries for the audit log in ``ReplicaOutput/audit``.

@@ -36,7 +36,8 @@ struct SessionTracker: Sendable {
         self.options = options
         expiry = SessionExpiry(bucketMilliseconds: options.expiryBucketMilliseconds)
         local = LocalSessions(options)
-        ids = SessionIDGenerator(serverID: options.serverID, startMilliseconds: wall.milliseconds)
+        ids = SessionIDGenerator(
+            serverID: options.serverID, secret: options.access.secret, startMilliseconds: wall.milliseconds)
     }
 
     /// Whether new sessions are local to this server.

@@ -53,8 +53,10 @@ final class EnvironmentTests {
         #expect(twice == "CONCLAVE_CFG_DATADIR and CONCLAVE_CFG_DATA_DIR both set dataDir")
     }
 
-    @Test("The pod of a StatefulSet purges after each snapshot, unless an interval is set")
+    @Test("The image purges after each snapshot, also as the pod of a StatefulSet, unless an interval is set")
     func purging() throws {
+        #expect(try load(["ZOO_MY_ID": "1"]).configuration.purgesAfterSnapshots)
+        #expect(try !load(["ZOO_AUTOPURGE_PURGEINTERVAL": "0"]).configuration.purgesAfterSnapshots)
         #expect(try pod("zk-0").configuration.purgesAfterSnapshots)
         #expect(try !pod("zk-0", ["ZOO_AUTOPURGE_PURGEINTERVAL": "0"]).configuration.purgesAfterSnapshots)
     }
@@ -64,7 +66,7 @@ final class EnvironmentTests {
         let image = try load(["ZOO_MY_ID": "1"]).configuration
         #expect([image.dataDirectory, image.logDirectory, image.clientAddress] == ["/data", "/datalog", "0.0.0.0"])
         #expect([image.clientPort, image.adminPort, image.tickTimeMilliseconds] == [2181, 8080, 2000])
-        #expect(image.ensemble == nil && !image.purgesAfterSnapshots && warnings.isEmpty)
+        #expect(image.ensemble == nil && warnings.isEmpty)
         let own = try load(["CONCLAVE_CFG_DATA_DIR": "/a"]).configuration
         #expect(own.clientAddress == "127.0.0.1" && own.clientPort == 2181 && own.adminPort == nil)
     }

@@ -21,7 +21,7 @@ struct ServerEnvironment: Sendable {
         ("ZOO_TICK_TIME", "tickTime", "2000"), ("ZOO_INIT_LIMIT", "initLimit", "5"),
         ("ZOO_SYNC_LIMIT", "syncLimit", "2"), ("ZOO_MAX_CLIENT_CNXNS", "maxClientCnxns", "60"),
         ("ZOO_AUTOPURGE_SNAPRETAINCOUNT", "autopurge.snapRetainCount", "3"),
-        ("ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", "0"),
+        ("ZOO_AUTOPURGE_PURGEINTERVAL", "autopurge.purgeInterval", nil),
         ("ZOO_STANDALONE_ENABLED", "standaloneEnabled", "true"),
         ("ZOO_ADMINSERVER_ENABLED", "admin.enableServer", "true"),
         ("ZOO_4LW_COMMANDS_WHITELIST", "4lw.commands.whitelist", nil),
@@ -105,16 +105,12 @@ struct ServerEnvironment: Sendable {
     }
 
     /// Returns the entries of the `zoo.cfg` that Apache's official image would generate, except for its default server
-    /// list.
+    /// list, and its default of never purging, which would fill the volumes.
     func imageFile() throws(ZooKeeperError) -> [ConfigurationEntry] {
         var all = Self.imageKeys.compactMap { variable, key, standard in
             (variables[variable] ?? standard).map {
                 ConfigurationEntry(key: key, value: String($0[...].trimmed), origin: .variable(variable))
             }
-        }
-        // A StatefulSet has volumes of a fixed size, which the official image's default of never purging would fill.
-        if variables[Self.idVariable] == "ordinal", variables["ZOO_AUTOPURGE_PURGEINTERVAL"] == nil {
-            all.removeAll { $0.key == "autopurge.purgeInterval" }
         }
         for name in Self.imageLists {
             let words = variables[name, default: ""].split(whereSeparator: \.isWhitespace)

@@ -29,7 +29,7 @@ package struct TLSDeadline: Equatable, Sendable {
         if let (first, file) = others.min(by: { ($0.0.end, $0.0.subject) < ($1.0.end, $1.0.subject) }) {
             deadlines.append(.init(.authority, "the CA \(first.owner) in \(file)", first.start, first.end, days: 30))
         }
-        if let list = context.trust.revocations?.firstToEnd, let end = list.end {
+        if let list = context.trust.requiredLists?.firstToEnd, let end = list.end {
             deadlines.append(.init(.crl, "the CRL of \(list.issuer.name) in \(trustFile)", list.start, end, days: 14))
         }
         return deadlines

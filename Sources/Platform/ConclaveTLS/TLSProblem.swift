@@ -19,7 +19,7 @@ package struct TLSProblem: Equatable, Sendable, CustomStringConvertible {
 
     /// Whether this flaw would reject a peer that the `old` context accepts. `flaws` are the old context's flaws.
     func isWorse(than old: TLSContext, _ flaws: [TLSProblem], at now: CalendarTime) -> Bool {
-        if case .noList(let issuer) = kind, old.trust.revocations?.hasList(named: issuer, at: now) != true {
+        if case .noList(let issuer) = kind, old.trust.requiredLists?.hasList(named: issuer, at: now) != true {
             return false
         }
         return kind != .remark && !flaws.contains { $0.kind == kind }
@@ -120,7 +120,7 @@ private struct TLSProblemFinder {
             let suites = context.unknownSuites.joined(separator: ", ")
             add(.remark, "\(settings.keyPrefix)ciphersuites: this OpenSSL lacks \(suites); the other suites are used")
         }
-        guard let revocations = trust.revocations else { return }
+        guard let revocations = trust.requiredLists else { return }
         for list in revocations.expired(at: now) {
             let name = list.issuer.name
             add(

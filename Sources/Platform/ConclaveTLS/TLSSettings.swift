@@ -29,8 +29,9 @@ package struct TLSSettings: Hashable, Sendable {
     package var clientAuthentication: ClientAuthentication?
     /// Whether a client requires the server's certificate to match the host that it connected to.
     package var verifiesHost = true
-    /// Whether certificates are checked against the revocation lists in the trust store.
-    package var checksRevocation = false
+    /// Whether a certificate is refused if the trust store has no current revocation list of its CA. A certificate
+    /// that a list names is refused in any case.
+    package var requiresCurrentLists = false
     /// The prefix of the configuration keys for these settings, used in error messages.
     package var keyPrefix = "ssl."
     /// The roles, client or server, in which this side presents its certificate.

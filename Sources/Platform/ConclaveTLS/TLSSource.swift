@@ -63,7 +63,7 @@ package final class TLSSource: Sendable {
             try Self.trust(after: old, at: now, kept: &kept)
         }
         if let start = key?.certificate.start, now < start { next.retry = start }
-        if let start = trust?.revocations?.notYetValid(at: now).first?.start {
+        if let start = trust?.requiredLists?.notYetValid(at: now).first?.start {
             next.retry = min(start, next.retry ?? start)
         }
         let before = TLSProblem.all(in: old, at: now)

@@ -10,10 +10,10 @@ import Synchronization
 package final class TrustStore: Sendable {
     /// The trusted certificates. The list is empty if the system's trust store is used.
     package let certificates: [Certificate]
-    /// The revocation lists, or `nil` if revocation checking is off.
+    /// The revocation lists, or `nil` if there are none. A certificate that they name is always refused.
     package let revocations: Revocations?
-    /// Whether the file revokes certificates although revocation checking is off.
-    package let hasUnusedLists: Bool
+    /// The same lists if the settings demand a current list from each CA, and otherwise `nil`.
+    let requiredLists: Revocations?
     let remark: String?
     let objects: [OpenSSLObject]
     /// The revocation lists in use, each in DER with the normalised name of its issuer.
@@ -40,21 +40,17 @@ package final class TrustStore: Sendable {
         do { objects = try trusted.map(library.certificate) } catch { throw SecurityError("\(name): \(error)") }
         let own = content?.lists ?? []
         let encoded = own + older.filter { !own.contains($0) }
-        // A list that cannot be parsed is an error only if revocation checking is on; see below.
-        let lists = encoded.compactMap { try? RevocationList(der: $0) }
-        if settings.checksRevocation {
-            guard !encoded.isEmpty else {
-                throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
-            }
-            guard lists.count == encoded.count, let signatures = CRLSignatures(encoded, library) else {
-                throw SecurityError("\(name): a revocation list in it cannot be read")
-            }
-            revocations = Revocations(lists, isSigned: signatures.isList)
-        } else {
-            revocations = nil
+        if settings.requiresCurrentLists, encoded.isEmpty {
+            throw SecurityError("\(settings.keyPrefix)crl=true, but \(name) has no revocation list in PEM")
         }
-        encodedLists = settings.checksRevocation ? zip(lists, encoded).map { ($0.issuer.comparableName, $1) } : []
-        hasUnusedLists = !settings.checksRevocation && lists.contains { $0.count > 0 }
+        // The guard reports a list that cannot be parsed. Skipping it would admit the certificates that it revokes.
+        let lists = encoded.compactMap { try? RevocationList(der: $0) }
+        guard lists.count == encoded.count, let signatures = CRLSignatures(encoded, library) else {
+            throw SecurityError("\(name): a revocation list in it cannot be read")
+        }
+        revocations = lists.isEmpty ? nil : Revocations(lists, isSigned: signatures.isList)
+        requiredLists = settings.requiresCurrentLists ? revocations : nil
+        encodedLists = zip(lists, encoded).map { ($0.issuer.comparableName, $1) }
         // A certificate that OpenSSL can parse but `Certificate` cannot is still trusted, but its expiry is not
         // monitored.
         let known = zip(trusted, objects).compactMap { der, object in (try? Certificate(der: der)).map { ($0, object) }
@@ -139,9 +135,13 @@ package final class TrustStore: Sendable {
         let anchor = chain.firstIndex(where: certificates.contains) ?? chain.count - 1
         let above = chain[chain.count - 1].chain(among: certificates).dropFirst()
         let path = CertificatePath(chain + above, anchorIndex: anchor)
-        if let refusal = revocations?.objection(to: path, at: CalendarTime(SystemClock.wallTime())) {
-            return .failure(refusal)
-        }
+        let refusal =
+            if let requiredLists {
+                requiredLists.objection(to: path, at: CalendarTime(SystemClock.wallTime()))
+            } else {
+                revocations?.revocation(in: path)
+            }
+        if let refusal { return .failure(refusal) }
         let sent = chain.prefix(anchor).dropFirst()
         sentIssuers.withLock { issuers in
             guard !sent.isEmpty, issuers.count < Self.issuerLimit else { return }

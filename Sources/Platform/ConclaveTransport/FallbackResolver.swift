@@ -66,6 +66,11 @@ package final class FallbackResolver: Sendable {
         _ = lookUp(host, 0) { _ in }
     }
 
+    /// Returns the address that `host` spells out, or else those from the name's last successful lookup.
+    package func knownAddresses(of host: String) -> [SocketAddress] {
+        SocketAddress(host: host, port: 0).map { [$0] } ?? known.withLock { $0.addresses(of: host) }
+    }
+
     /// Starts a lookup whose result is remembered, however late it arrives. Returns when to stop waiting for it.
     private func lookUp(
         _ host: String, _ port: UInt16,

@@ -20,10 +20,7 @@ struct AdminAccess {
                 throw refuse(caller, HTTPError(401, "Not authenticated"), because: error.description)
             }
         }
-        // Any caller can invent a digest identity, so a digest is recorded as a login only for the super user.
-        if caller.isSuper || caller.has(.x509) || caller.has(.sasl),
-            exchange(&connection.loggedIdentities, with: caller.identities) != caller.identities
-        {
+        if caller.isLoggedIn, exchange(&connection.loggedIdentities, with: caller.identities) != caller.identities {
             context.host.record(.loggedIn(caller.identities))
         }
         return caller
@@ -61,11 +58,11 @@ struct AdminAccess {
         }
     }
 
-    /// Throws unless the caller may see sessions, addresses and settings. The super user may, and so may any address
-    /// that can get the same details from the four-letter words.
+    /// Throws unless the caller may see sessions, addresses and settings. The super user always may.
     func requireTrust(_ caller: AdminCaller, _ connection: HTTPConnection) throws(HTTPError) {
-        guard !caller.isSuper, !context.host.trusts(connection.peer) else { return }
-        let text = "this is answered only on the server's own machine and to the super user (conclave.wordsFrom)"
+        let isLoggedIn = caller.isLoggedIn && caller.isAdmitted(context.server.options)
+        guard !caller.isSuper, !context.host.trusts(connection.peer, isLoggedIn: isLoggedIn) else { return }
+        let text = "ask on the server's own machine, or log in as a user whom conclave.wordsFrom admits"
         throw refuse(caller, HTTPError(403, text))
     }
 

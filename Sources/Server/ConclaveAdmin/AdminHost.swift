@@ -31,7 +31,9 @@ package protocol AdminHost: AnyObject {
     /// Accepts or rejects a connection after its TLS handshake. Returns `nil` if the socket has been closed.
     func admitCaller(_ outcome: TLSHandshake.Outcome, from address: String) -> AdmittedSocket?
     /// Returns whether a caller at this address may see sessions, client addresses and settings.
-    func trusts(_ peer: SocketAddress?) -> Bool
+    ///
+    /// - Parameter isLoggedIn: whether the caller has presented a certificate or password that this server knows.
+    func trusts(_ peer: SocketAddress?, isLoggedIn: Bool) -> Bool
     func record(_ event: AdminEvent)
 }
 

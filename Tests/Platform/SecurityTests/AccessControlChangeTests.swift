@@ -31,7 +31,7 @@ struct AccessControlChangeTests {
             #expect(await run("--revoke", file) == 1)
         }
         let lines = [
-            "secureClientPort=0", "ssl.keyStore.location=\(keys)/server-127.0.0.1.pem", "ssl.crl=true",
+            "secureClientPort=0", "ssl.keyStore.location=\(keys)/server-127.0.0.1.pem",
             "ssl.trustStore.location=\(keys)/ca-crl.pem", "conclave.certReloadIntervalMs=20", "audit.enable=true",
         ]
         try await folder.serve(lines) { server, heard in

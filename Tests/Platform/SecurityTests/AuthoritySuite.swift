@@ -20,7 +20,7 @@ extension AuthoritySuite {
     func peer(_ change: (inout TLSSettings) -> Void = { _ in }) throws -> TLSSource {
         try root.revoke()
         let context = try root.context(root.issue("own", hosts: ["zk1"])) {
-            ($0.uses, $0.hostsExpectedByPeers, $0.checksRevocation) = ([.server, .client], ["zk1"], true)
+            ($0.uses, $0.hostsExpectedByPeers, $0.requiresCurrentLists) = ([.server, .client], ["zk1"], true)
             change(&$0)
         }
         return try TLSSource(context.settings)

@@ -67,7 +67,7 @@ struct CertificateReloadTests: AuthoritySuite {
 
     @Test("A trust store without the server's own CA is reloaded only once a matching certificate is installed")
     func newAuthority() throws {
-        let (source, other) = (try peer { $0.checksRevocation = false }, try Authority("other"))
+        let (source, other) = (try peer { $0.requiresCurrentLists = false }, try Authority("other"))
         try root.folder.write("ca.pem", other.key.certificatePEM)
         #expect(source.refresh().problem != nil && source.context.trust.certificates == [root.key.certificate])
         try root.folder.write("own.pem", key("own", .server([.name("zk1")]), by: other.key).pem())

@@ -10,7 +10,7 @@ struct KeyStoreTests {
     private func context(_ key: StoreFile, trust: String = "trust.pem", revokes: Bool = false) throws -> TLSContext {
         var settings = TLSSettings()
         (settings.keyStore, settings.trustStore) = (key, StoreFile(stored(trust), password: "secret"))
-        settings.checksRevocation = revokes
+        settings.requiresCurrentLists = revokes
         return try TLSContext(settings)
     }
 
@@ -46,7 +46,8 @@ struct KeyStoreTests {
         }
         #expect(
             complaint { try authority.context(key) { $0.trustStore = nil } } == "ssl.trustStore.location is missing")
-        #expect(complaint { try authority.context(key) { $0.checksRevocation = true } }.contains("no revocation list"))
+        #expect(
+            complaint { try authority.context(key) { $0.requiresCurrentLists = true } }.contains("no revocation list"))
     }
 
     @Test(
@@ -98,12 +99,12 @@ struct KeyStoreTests {
         #expect(complaint { try PrivateFile.read(path, limitBytes: 3) }.contains("more than 3 bytes"))
     }
 
-    @Test("A revoked certificate is refused only if revocation checking is on", .openSSL)
+    @Test("A revoked certificate is refused whether or not current CRLs are demanded", .openSSL)
     func revocation() throws {
         let (good, revoked) = (
             StoreFile(stored("leaf.pem"), password: "secret"), try context(StoreFile(stored("revoked.pem")))
         )
-        #expect(try EnginePair(revoked, context(good)).failures == "")
+        #expect(try EnginePair(revoked, context(good)).server.failure.hasSuffix("certificate revoked"))
         #expect(try EnginePair(context(good), context(good, revokes: true)).failures == "")
         #expect(try EnginePair(revoked, context(good, revokes: true)).server.failure.hasSuffix("certificate revoked"))
     }

@@ -89,7 +89,7 @@ struct PeerAuthenticationTests {
             admission.objection(to: ServerID(rawValue: id), among: members) { $0 == host } == nil
         }
         #expect([admits(7, "b"), admits(7, "a"), admits(9, "a"), admits(9, "c")] == [true, false, true, false])
-        admission.refusesUnlisted = true
+        admission.unlisted = .refused
         #expect(admits(7, "b") && !admits(9, "a"))
     }
 

@@ -48,6 +48,35 @@ struct RevocationTests: AuthoritySuite {
         #expect(reason(restricted, at: now) == .listNotAllowed)
     }
 
+    @Test("A CRL in the trust store revokes clients and servers without ssl.crl")
+    func alwaysApplied() throws {
+        let (server, alice) = (try root.issue("server", hosts: ["localhost"]), try root.issue("alice"))
+        func failures(revoking file: String) throws -> (client: String, server: String) {
+            try root.revoke(file)
+            let pair = try EnginePair(root.context(alice), root.context(server))
+            return (pair.client.failure, pair.server.failure)
+        }
+        #expect(try failures(revoking: alice).server.contains("certificate revoked"))
+        #expect(try failures(revoking: server).client.contains("certificate revoked"))
+        let others = try failures(revoking: root.issue("thief"))
+        #expect(others.client == "" && others.server == "")
+    }
+
+    @Test("Without ssl.crl, a CA needs no current CRL, and an expired CRL causes no warning")
+    func noCurrentList() throws {
+        let expired = try key("other", .authority, by: nil, days: -2).revocationList(of: [], at: now.adding(days: -3))
+        try root.folder.write("ca.pem", root.key.certificatePEM + expired)
+        let server = try root.server()
+        #expect(try EnginePair(root.client(), server).failures == "")
+        #expect(TLSProblem.all(in: server, at: now) == [] && !TLSDeadline.all(in: server).contains { $0.kind == .crl })
+    }
+
+    @Test("A trust store with an unreadable CRL is refused, because that CRL may revoke certificates")
+    func unreadableList() throws {
+        try root.folder.write("ca.pem", root.key.certificatePEM + PEM.text(RevocationList.label, [0x30, 0]))
+        #expect(complaint { try root.server() }.contains("a revocation list in it cannot be read"))
+    }
+
     @Test("A new CRL keeps the entries and revocation times of the earlier CRLs")
     func accumulates() throws {
         let (one, two) = (try key("one", .client, by: root.key), try key("two", .client, by: root.key))

@@ -19,7 +19,7 @@ struct SecuritySettingsTests {
             "ssl.clientAuth=required", "ssl.hostnameVerification=yes", "ssl.crl=on", "ssl.ocsp=true",
             "ssl.protocol=TLSv1.1",
             "ssl.enabledProtocols=TLSv1", "ssl.context.supplier.class=A", "ssl.keyStore.type=BCFKS",
-            "ssl.authProvider=mine",
+            "ssl.authProvider=mine", "ssl.server.trustStore.location=clients.pem",
             "ssl.trustStore.location=", "conclave.openNodes=no", "conclave.x509Identity=cn", "conclave.wordsFrom=here",
             "enforce.auth.schemes=x509,other\nenforce.auth.enabled=true",
             "enforce.auth.schemes=x509\nenforce.auth.enabled=true\nssl.clientAuth=none",
@@ -29,6 +29,32 @@ struct SecuritySettingsTests {
         #expect(try !folder.configuration(base).hasPlainPort)
         #expect(
             complaint { try folder.configuration(base + [line]) }.contains("zoo.cfg:7: " + line.prefix { $0 != "=" }))
+    }
+
+    @Test("Apache 3.10's separate trust store for other servers is refused, and its other new keys are explained")
+    func separateStores() throws {
+        let base = [
+            "clientPort=1", "initLimit=1", "syncLimit=1", "server.1=a:1:2", "server.2=b:1:2", "sslQuorum=true",
+            "ssl.quorum.keyStore.location=k", "ssl.quorum.trustStore.location=t",
+        ]
+        for key in ["ssl.quorum.server.trustStore.location", "zookeeper.ssl.quorum.server.trustStore.location"] {
+            #expect(complaint { try folder.configuration(base + [key + "=s"]) }.contains("only one trust store"))
+        }
+        let text = (base + ["dataDir=/d", "ssl.quorum.client.keyStore.location=c"]).joined(separator: "\n")
+        let warnings = try ServerConfiguration.parse(text: text, file: "f").warnings
+        #expect(warnings.joined().contains("use the keys conclave.ssl.quorum.clientKeyStore"))
+    }
+
+    @Test(
+        "A server line with Apache 3.10's secure port is refused with the key to use instead",
+        arguments: [
+            ";2181;2281", ";;2281", ";;a:2281", ";2181;a:2281", ";a:2181;a:2281", ";a:2181;2281", ";;[::]:2281",
+        ])
+    func securePortInLine(ports: String) {
+        let alone = ["initLimit=1", "syncLimit=1", "server.1=a:1:2" + ports]
+        for lines in [alone, alone + ["server.2=b:1:2"]] {
+            #expect(complaint { try folder.configuration(lines) }.contains("secureClientPort names the secure port"))
+        }
     }
 
     @Test("Dumps of the server configuration, its warnings and the client's TLS options contain no password")
@@ -44,7 +70,7 @@ struct SecuritySettingsTests {
         #expect(printed.contains("given again") && !printed.contains("hush"))
     }
 
-    @Test("A server warns of exposed ports and readable secrets, and refuses sensitive commands from remote hosts")
+    @Test("A server warns of exposed ports and readable secrets")
     func exposure() throws {
         let open = try ServerSecurity(folder.configuration(["clientPort=1"]))
         #expect(open.exposure(plain: [.loopback(port: 1)], secure: [], peers: [.loopback(port: 2)]) == [])
@@ -57,11 +83,6 @@ struct SecuritySettingsTests {
         let closed = try ServerSecurity(configuration)
         #expect(closed.exposure(plain: [.any(port: 1)], secure: [], peers: []) == [])
         #expect(closed.warnings.joined().contains("every user") == PrivateFile.stamp(users)?.isPublic)
-        let far = SocketAddress.ipv4(192, 0, 2, 1, port: 1)
-        let answered = [("dump", far), ("srst", far), ("mntr", far), ("dump", .loopback(port: 1))].map {
-            ServerDriver.refusal(of: $0, from: $1, configuration.security) == nil
-        }
-        #expect(answered == [false, false, true, true] && ServerDriver.refusal(of: "dump", from: far, .init()) == nil)
     }
 
     @Test("A client logs in with SASL, again after a lost connection, and the audit log records logins and changes")

@@ -44,11 +44,12 @@ enum AdminCommand: String, CaseIterable {
 
     var resets: Bool { [.resetConnections, .resetStatistics].contains(self) }
 
-    /// Whether the command's response discloses sessions, paths, client addresses or settings.
+    /// Whether the command discloses sessions, paths, client addresses or settings, or asks for a change. The commands
+    /// that transfer data have the stricter rule that only the super user may call them.
     var isSensitive: Bool {
         [
             .configuration, .initialConfiguration, .environment, .systemProperties, .connections, .stats, .dump,
-            .watches, .watchesByPath,
+            .watches, .watchesByPath, .votingView, .resetConnections, .resetObservers, .resetStatistics, .setTraceMask,
         ].contains(self)
     }
 

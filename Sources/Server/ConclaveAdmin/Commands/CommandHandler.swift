@@ -46,7 +46,7 @@ struct CommandHandler {
         throws(HTTPError)
     {
         let caller = try access.caller(request, connection)
-        if command.isSensitive || command.resets { try access.requireTrust(caller, connection) }
+        if command.isSensitive { try access.requireTrust(caller, connection) }
         // Refuse all browsers: over plain HTTP, their headers do not show whether an image tag on another site caused
         // the request.
         guard !command.resets || !request.isFromBrowser else {

@@ -108,7 +108,7 @@ struct ConsoleHandler {
     /// `connections` command. Those servers poll automatically, so a refusal is not counted as a failed login.
     private func listConnections(_ request: HTTPRequest, _ connection: HTTPConnection) throws(HTTPError) {
         try request.require("GET")
-        guard request["x-conclave"] == "console", context.host.trusts(connection.peer) else {
+        guard request["x-conclave"] == "console", context.host.trusts(connection.peer, isLoggedIn: false) else {
             throw HTTPError(403, "this is answered only to the console of a server that conclave.wordsFrom admits")
         }
         let step = SessionPages(context, try access.caller(request, connection), []).connections()

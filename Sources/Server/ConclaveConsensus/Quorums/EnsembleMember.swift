@@ -85,6 +85,9 @@ extension EnsembleMember {
             return
         }
         let client = try Self.fields(of: String(halves[1]))
+        // A second semicolon that falls into the host is accepted here, so that this server can follow a leader that
+        // has such a line. Operators cannot write one; see `requireNoSecurePort()`.
+        if halves[1].contains(";"), client.count != 2 || client[1].contains(";") { throw Self.securePortError }
         switch client.count {
         case 1:
             self.init(id: id, addresses: addresses, role: roles[0], clientPort: try Self.port(client[0]))
@@ -94,6 +97,15 @@ extension EnsembleMember {
                 clientPort: try Self.port(client[1]))
         default: throw .malformed("expected PORT or HOST:PORT after the semicolon")
         }
+    }
+
+    /// Throws if the line had a second semicolon, after which Apache 3.10 names a secure port.
+    package func requireNoSecurePort() throws(EnsembleConfigurationError) {
+        if clientHost?.contains(";") == true { throw Self.securePortError }
+    }
+
+    private static var securePortError: EnsembleConfigurationError {
+        .malformed("a line has one semicolon; secureClientPort names the secure port")
     }
 
     private static func address(_ text: String) throws(EnsembleConfigurationError) -> (Address, Role) {

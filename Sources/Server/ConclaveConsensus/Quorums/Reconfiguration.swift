@@ -58,12 +58,8 @@ package struct Reconfiguration: Equatable, Sendable {
             } else {
                 changed = try incremental(lastSeen, needsClientPorts: needsClientPorts)
             }
-            // Later Apache releases put a secure port after a second semicolon. The current servers could not start
-            // with such a line.
-            if let odd = changed.members.first(where: {
-                $0.clientHost?.contains(";") == true && lastSeen.member($0.id) != $0
-            }) {
-                throw .malformed("server \(odd.id): a line has one semicolon; secureClientPort names the secure port")
+            for member in changed.members where lastSeen.member(member.id) != member {
+                try member.requireNoSecurePort()
             }
         } catch {
             throw Refusal(code: .badArguments, message: error.description)

@@ -20,6 +20,9 @@ package struct AdminCaller: Sendable {
     package var isSuper: Bool { has(.superUser) }
     /// Whether the caller has an identity besides its IP address.
     package var isSignedIn: Bool { identities.count > 1 }
+    /// Whether the server has verified who the caller is. Anybody can invent a `digest` identity, so that scheme counts
+    /// only for the super user.
+    package var isLoggedIn: Bool { isSuper || has(.x509) || has(.sasl) }
 
     package func has(_ scheme: Scheme) -> Bool { identities.contains { $0.scheme == scheme.rawValue } }
 

@@ -76,6 +76,14 @@ extension ConfigurationKey {
         + absent(
             "ssl.handshakeDetectionTimeoutMillis ssl.quorum.handshakeDetectionTimeoutMillis",
             "the first byte tells whether a connection uses TLS", harmless: ["5000"])
+        + absent(
+            """
+            ssl.server.trustStore.password ssl.server.trustStore.passwordPath ssl.server.trustStore.type
+            ssl.quorum.server.trustStore.password ssl.quorum.server.trustStore.passwordPath
+            ssl.quorum.server.trustStore.type
+            """, "there is no separate trust store")
+        + absent("ssl.client.keyStore.", "the server opens no connections to clients")
+        + absent("ssl.quorum.client.keyStore.", "use the keys conclave.ssl.quorum.clientKeyStore.…")
         + absent("letAnySaslUserDoX", "an ACL entry applies to the user that it names")
         + absent("requireClientAuthScheme", "this key enforces nothing; use sessionRequireClientSASLAuth=true")
         + absentInEnsembles(

@@ -129,6 +129,12 @@ extension ConfigurationKey {
                 prefix + "trustStore.type", .optionalText(\.security[quorum: isForQuorum].trustStore.type), "none",
                 "as for the key store"),
             .property(
+                prefix + "server.trustStore.location",
+                .optionalText(\.security[quorum: isForQuorum].acceptingTrustStore), "none",
+                "not supported: the server does not start"
+            )
+            .protects(.anyText, otherwise: "the CAs in \(prefix)trustStore.location decide who gets in"),
+            .property(
                 prefix + "clientAuth", .optionalText(\.security[quorum: isForQuorum].clientAuthentication), "`need`",
                 "mutual TLS: whether the connecting side presents a certificate: `none`, `want` or `need`"),
             .property(
@@ -149,9 +155,9 @@ extension ConfigurationKey {
                 "`true`", "with `false`, host names are not verified against certificates"),
             .property(
                 prefix + "crl", .optionalText(\.security[quorum: isForQuorum].revocationLists), "`false`",
-                "refuse revoked certificates. The trust store is PEM, with a CRL of each CA"
+                "demand a current CRL of each CA in the trust store"
             )
-            .protects(.on, otherwise: "revoked certificates get in"),
+            .protects(.on, otherwise: "certificates get in although their CA has no current CRL"),
             .property(
                 prefix + "ocsp", .optionalText(\.security[quorum: isForQuorum].onlineStatus), "`false`",
                 "not supported: with `true` the server does not start"
@@ -250,14 +256,17 @@ extension ConfigurationKey {
             .word(protecting: ["refuse"], others: ["allow", "warn"]),
             otherwise: "clients may make nodes that everybody may change"),
         .file(
-            "conclave.wordsFrom", .special(.security(.wordsFrom)), "`any`; `loopback` if authentication is enforced",
-            "which clients may use the four-letter words that reveal sessions, paths, addresses or settings, or reset statistics"
+            "conclave.wordsFrom", .special(.security(.wordsFrom)),
+            "loopback, members and logged-in callers",
+            "who may use [sensitive commands](../operations/AdminPort.md#commands): `any` or `loopback`"
         )
         .protects(
             .word(protecting: ["loopback"], others: ["any"]), otherwise: "other machines may list sessions and paths"),
         .member(
             "conclave.refuseUnlisted", .file, .special(.refuseUnlisted),
-            "`true` if servers authenticate and `reconfigEnabled=false`", "refuse servers that have no line `server.N`"
+            "`true` if clients or servers must log in",
+            "refuse servers that have no line `server.N`, with "
+                + "[exceptions](../operations/Reconfiguration.md#if-clients-must-log-in)"
         )
         .protects(.on, otherwise: "unlisted servers get in"),
         .property(

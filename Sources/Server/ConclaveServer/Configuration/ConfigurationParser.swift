@@ -276,6 +276,7 @@ extension ConfigurationParser {
             }
         }
         let (list, listReader) = dynamicList ?? (list, reader)
+        try list.requireNoSecurePorts(listReader)
         let voters = list.servers.count { $0.member.role == .participant }
         guard let first = list.servers.first else {
             if dynamicFile != nil { throw listReader.error(at: nil, "names no server (server.N)") }

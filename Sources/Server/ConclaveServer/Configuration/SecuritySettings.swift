@@ -1,5 +1,6 @@
 import ConclaveIdentity
 import ConclaveReplica
+import ConclaveSystem
 import ConclaveTree
 
 /// The settings for TLS, SASL and the audit log. ``ConfigurationKey`` maps the file's keys to these properties.
@@ -37,7 +38,8 @@ struct SecuritySettings: Sendable {
     var enforces = false
     var enforcedSchemes: String?
     var openNodes = AccessOptions.OpenNodes.allow
-    /// Whether sensitive four-letter words are answered only on loopback. If `nil`, they are restricted whenever
+    /// Who may list sessions, clients and settings, or reset statistics. If `nil`, the server's own machine, the
+    /// members and logged-in callers may. The whitelisted four-letter words are then open to everybody, unless
     /// authentication is enforced.
     var restrictsWordsToLoopback: Bool?
     var audits = false
@@ -49,6 +51,19 @@ struct SecuritySettings: Sendable {
         if requiresSASL { return [.sasl] }
         guard enforces else { return [] }
         return TLSKeys.list(enforcedSchemes).map(Scheme.init(rawValue:))
+    }
+
+    /// Whether the sensitive four-letter words are only for trusted callers. By default the whitelist alone decides,
+    /// because the operator has had to name each of these words there.
+    var restrictsWords: Bool { restrictsWordsToLoopback ?? !requiredSchemes.isEmpty }
+
+    /// Returns whether a caller may list sessions, clients and settings, and reset statistics.
+    ///
+    /// - Parameter isMember: tests whether an address belongs to a member of the ensemble.
+    func trusts(_ peer: SocketAddress?, isLoggedIn: Bool, isMember: (SocketAddress) -> Bool) -> Bool {
+        if peer?.isLoopback == true { return true }
+        if let restrictsWordsToLoopback { return !restrictsWordsToLoopback }
+        return isLoggedIn || peer.map(isMember) == true
     }
 }
 
@@ -71,8 +86,8 @@ struct PeerSecuritySettings: Sendable {
     /// Logins that an embedding application has supplied in memory, in place of the login file's sections for servers.
     /// This server accepts all of them, and presents the first.
     var logins: [Login] = []
-    /// Whether servers without a `server.N` line are refused. If `nil`, they are refused when servers must authenticate
-    /// and reconfiguration is disabled.
+    /// Whether servers without a `server.N` line are refused. If `nil`, ``ServerSecurity`` decides by what clients and
+    /// servers have to prove.
     var refusesUnlisted: Bool?
 
     var servesTLS: Bool { dialsWithTLS || unifiesPorts }

@@ -59,6 +59,14 @@ struct ServerList {
         }
     }
 
+    /// Throws if a line names a secure port. A list with a version is exempt, because a reconfiguration has stored it,
+    /// and the server must be able to start from it.
+    func requireNoSecurePorts(_ reader: ValueReader) throws(ZooKeeperError) {
+        for server in servers where version == 0 {
+            do { try server.member.requireNoSecurePort() } catch { throw reader.bad(server.entry, error.message) }
+        }
+    }
+
     func configuration(_ reader: ValueReader) throws(ZooKeeperError) -> EnsembleConfiguration {
         do throws(EnsembleConfigurationError) {
             let configuration = try EnsembleConfiguration(
@@ -128,7 +136,7 @@ extension ServerList {
             }) {
                 reader.warn(server.entry.origin, "server.\(id) has an address of server.\(other.member.id)")
             }
-            // A session id consists of the lowest byte of the server id, the time and a counter.
+            // A session id begins with the lowest byte of the server id, and Apache's servers fill the rest by counting.
             if let other = earlier.first(where: { $0.member.id.rawValue & 0xFF == id.rawValue & 0xFF }) {
                 let text = "the ids \(other.member.id) and \(id) end in the same byte"
                 reader.warn(server.entry.origin, text + ": sessions of the two servers can collide")

@@ -21,6 +21,8 @@ struct TLSKeys: Sendable {
     var clientKeyStore = Store()
     var clientCertificateFile: String?
     var trustStore = Store()
+    /// Apache 3.10's separate trust store for incoming connections, which is refused.
+    var acceptingTrustStore: String?
     var highestProtocol: String?
     var enabledProtocols: String?
     var cipherSuites: String?
@@ -50,7 +52,7 @@ struct TLSKeys: Sendable {
         settings.versions = try versions()
         settings.cipherSuites = Self.list(cipherSuites)
         settings.verifiesHost = try flag(hostVerification, "hostnameVerification") ?? true
-        settings.checksRevocation = try flag(revocationLists, "crl") ?? false
+        settings.requiresCurrentLists = try flag(revocationLists, "crl") ?? false
         _ = try verifiesDialler()
         return settings
     }
@@ -88,6 +90,11 @@ struct TLSKeys: Sendable {
 
     private func checkSupport() throws(KeyProblem) {
         guard contextSupplier == nil else { throw problem("context.supplier.class", "there is no Java to run it") }
+        guard acceptingTrustStore == nil else {
+            let advice = isForQuorum ? "put the CAs of both directions into" : "name the clients' CAs in"
+            throw problem(
+                "server.trustStore.location", "there is only one trust store; \(advice) \(prefix)trustStore.location")
+        }
         guard try flag(onlineStatus, "ocsp") != true else {
             throw problem("ocsp", "no OCSP responder is asked; use \(prefix)crl=true with CRLs in the trust store")
         }

@@ -35,7 +35,7 @@ extension ServerDriver: AdminHost {
 
     var securityStatus: SecurityStatus {
         var status = SecurityStatus()
-        status.needsCertificate = security.clients?.context.settings.clientAuthentication == .need
+        status.needsCertificate = security.needsCertificate
         status.handshakes = (handshakes.count, handshakes.evictions)
         status.stores = securityReloader.certificates.map { ($0.store.name, $0.deadlines) }
         status.lostAuditLines = audit?.lostLines
@@ -62,8 +62,6 @@ extension ServerDriver: AdminHost {
     func admitCaller(_ outcome: TLSHandshake.Outcome, from address: String) -> AdmittedSocket? {
         admit(outcome, at: .admin, from: address).map { ($0.socket, $0.tls, $0.identity) }
     }
-
-    func trusts(_ peer: SocketAddress?) -> Bool { Self.refusal(of: "cons", from: peer, configuration.security) == nil }
 
     func record(_ event: AdminEvent) {
         switch event {

@@ -98,7 +98,7 @@ extension ServerDriver {
         case .resumeReading(let id): connections[id]?.connection.resumeReading()
         case .command(let word, let id):
             let send = { [unowned self] text in replica.handle(.answered(text), on: id, at: moment) }
-            let refusal = Self.refusal(of: word, from: connections[id]?.connection.peerAddress, configuration.security)
+            let refusal = self.refusal(of: word, from: connections[id]?.connection.peerAddress)
             if let refusal { send(refusal) } else { monitor.answer(word: word, then: send) }
         case .judgeKerberos(let token, let id): judge(token, of: id)
         case .log(let event): log.record(event)

@@ -229,6 +229,15 @@ final class PeerNetwork {
         }
     }
 
+    /// Returns whether a member's host has this address, according to the latest lookups. It never waits for a lookup,
+    /// but starts one if no address matches, in case the member has moved.
+    func isMember(at peer: SocketAddress) -> Bool {
+        let addresses = members().flatMap(\.addresses).flatMap { FallbackResolver.shared.knownAddresses(of: $0.host) }
+        if addresses.contains(where: { $0.host == peer.host }) { return true }
+        refreshNames()
+        return false
+    }
+
     private func scheduleNameRefresh() {
         loop.schedule(at: loop.now.advanced(byMilliseconds: Self.nameRefreshMilliseconds)) { [weak self] in
             guard let self, !isClosed else { return }

@@ -11,22 +11,19 @@ final class CertificateAndPasswordReloader {
     private static let settlingMilliseconds: Int64 = 300
 
     private(set) var certificates: [CertificateWatch]
-    private let gatekeeper: Gatekeeper
     private let loop: EventLoop
     private let intervalMilliseconds: Int64
     private let log: ServerLog
-    private var unusedLists: [String]
     /// The next scheduled check of the password files, or `nil` while a check is running.
     private var nextPoll: (timer: TimerToken, passwords: PasswordReload)?
     /// The callbacks for reloaded stores and passwords, or `nil` after ``stop()``.
     private var handlers: (newLists: () -> Void, newPasswords: (Passwords) -> Void)?
 
     init(_ gatekeeper: Gatekeeper, on loop: EventLoop, everyMilliseconds interval: Int64, log: ServerLog) {
-        self.gatekeeper = gatekeeper
         self.loop = loop
         self.log = log
         intervalMilliseconds = interval
-        (certificates, unusedLists) = (gatekeeper.stores.map(CertificateWatch.init), gatekeeper.unusedLists)
+        certificates = gatekeeper.stores.map(CertificateWatch.init)
     }
 
     func start(_ passwords: PasswordReload, newLists: @escaping () -> Void, newPasswords: @escaping (Passwords) -> Void)
@@ -83,8 +80,6 @@ final class CertificateAndPasswordReloader {
         guard let handlers else { return }
         if change.isReloaded { handlers.newLists() }
         for event in certificates[index].events(of: change) { log.record(event) }
-        let before = exchange(&unusedLists, with: gatekeeper.unusedLists)
-        for warning in unusedLists where !before.contains(warning) { log.record(ServerEvent(.warning, warning)) }
     }
 
     // MARK: Passwords

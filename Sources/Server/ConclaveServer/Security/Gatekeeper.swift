@@ -92,18 +92,4 @@ struct Gatekeeper: Sendable {
         }
         return nil
     }
-
-    /// Warnings about trust stores that contain CRLs while revocation checking is disabled.
-    var unusedLists: [String] {
-        let settings = stores.map(\.source.context.settings)
-        let used = settings.filter(\.checksRevocation).map(\.trustStore?.path)
-        return Set(
-            stores.map(\.source.context).compactMap { context -> String? in
-                guard context.trust.hasUnusedLists, let path = context.settings.trustStore?.path, !used.contains(path)
-                else { return nil }
-                return
-                    "\(path) revokes certificates, but they are still accepted: set \(context.settings.keyPrefix)crl=true"
-            }
-        ).sorted()
-    }
 }

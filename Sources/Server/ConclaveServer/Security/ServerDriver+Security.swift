@@ -78,11 +78,16 @@ extension ServerDriver {
     }
 
     /// Returns the refusal to send if this peer may not use the four-letter word, or `nil` if it may.
-    static func refusal(of word: String, from peer: SocketAddress?, _ settings: SecuritySettings) -> String? {
-        guard settings.restrictsWordsToLoopback ?? !settings.requiredSchemes.isEmpty, sensitiveWords.contains(word),
-            peer?.isLoopback != true
-        else { return nil }
-        return "\(word) is answered only on the server's own machine (conclave.wordsFrom).\n"
+    func refusal(of word: String, from peer: SocketAddress?) -> String? {
+        let settings = configuration.security
+        guard Self.sensitiveWords.contains(word), settings.restrictsWords, !trusts(peer, isLoggedIn: false) else {
+            return nil
+        }
+        return "\(word) is not answered to this address (conclave.wordsFrom).\n"
+    }
+
+    func trusts(_ peer: SocketAddress?, isLoggedIn: Bool) -> Bool {
+        configuration.security.trusts(peer, isLoggedIn: isLoggedIn) { peers?.isMember(at: $0) == true }
     }
 
     /// Writes the state machine's pending audit entries and then `entry`, which keeps the log in order.

@@ -18,6 +18,8 @@ struct ServerSecurity: Sendable {
 
     /// The TLS stores for clients, or `nil` if no client port uses TLS.
     var clients: TLSSource? { gatekeeper.clients }
+    /// Whether a client that uses TLS must present a certificate.
+    var needsCertificate: Bool { clients?.context.settings.clientAuthentication == .need }
 
     /// Loads the stores and password files. Blocks on file I/O.
     /// - Throws: `.badConfiguration` if a configured protection cannot be provided.
@@ -35,17 +37,18 @@ struct ServerSecurity: Sendable {
             }
             try takeLogins(settings, passwords)
             setAccess(settings)
-            if let ensemble = configuration.ensemble { try loadPeers(ensemble, settings.quorumKeys, passwords) }
+            if let ensemble = configuration.ensemble {
+                try loadPeers(ensemble, settings.quorumKeys, passwords)
+                peers.admission.unlisted = ruleForUnlisted(ensemble, hasPlainPort: configuration.hasPlainPort)
+            }
         } catch {
             throw ZooKeeperError(.badConfiguration, message: "\(error)")
         }
     }
 
-    /// Adds the admin port's TLS stores, if it has any. All stores are then known, so this also warns about unused
-    /// CRLs.
+    /// Adds the admin port's TLS stores, if it has any.
     mutating func complete(admin: TLSSource?, _ settings: SecuritySettings) {
         if let admin { add("admin", admin, reloads: settings.quorumKeys.reloads) }
-        warnings += gatekeeper.unusedLists
     }
 
     private mutating func setAccess(_ settings: SecuritySettings) {
@@ -101,9 +104,17 @@ struct ServerSecurity: Sendable {
             peers.diallingTLS = try dialling.map { try load("dialling", $0, reloads: keys.reloads) } ?? peers.tls
             peers.admission.checksCertificate = try keys.verifiesDialler()
         }
-        peers.admission.refusesUnlisted = settings.refusesUnlisted ?? (peers.isClosed && !ensemble.reconfigEnabled)
         if settings.offersLogin { peers.secret = SystemRandom.bytes(32) }
         (peers.logins, peers.own) = (passwords.servers, passwords.own)
+    }
+
+    /// Decides about servers that are not listed. Any admitted server gets all data, so an ensemble that demands a
+    /// login from its clients does not give it to a stranger that has proved nothing.
+    private func ruleForUnlisted(_ ensemble: EnsembleSettings, hasPlainPort: Bool) -> PeerAdmission.Unlisted {
+        if let refuses = ensemble.security.refusesUnlisted { return refuses ? .refused : .admitted }
+        if peers.isClosed { return ensemble.reconfigEnabled ? .admitted : .refused }
+        guard !access.requiredSchemes.isEmpty || needsCertificate && !hasPlainPort else { return .admitted }
+        return ensemble.reconfigEnabled ? .admittedBySingleVoter : .refused
     }
 
     private mutating func load(_ name: String, _ settings: TLSSettings, reloads: Bool) throws -> TLSSource {
@@ -135,7 +146,6 @@ extension ServerSecurity {
     func exposure(plain: [SocketAddress], secure: [SocketAddress], peers addresses: [SocketAddress]) -> [String] {
         let isEnforced =
             !access.requiredSchemes.isEmpty && access.requiredSchemes.allSatisfy { $0 == .x509 || $0 == .sasl }
-        let needsCertificate = clients?.context.settings.clientAuthentication == .need
         let doors: [(addresses: [SocketAddress], isClosed: Bool, text: String)] = [
             (plain, isEnforced, "as a client, without TLS (secureClientPort, enforce.auth.enabled)"),
             (secure, isEnforced || needsCertificate, "as a client (ssl.clientAuth=need, enforce.auth.enabled)"),
@@ -168,5 +178,5 @@ struct PeerSecurity: Sendable {
     }
 
     /// Whether an incoming connection must pass a ``PeerGate`` before the state machine learns of it.
-    var hasGate: Bool { settings.offersLogin || admission.refusesUnlisted || admission.checksCertificate }
+    var hasGate: Bool { settings.offersLogin || admission.unlisted != .admitted || admission.checksCertificate }
 }

@@ -25,15 +25,15 @@ package enum CertificatesTool: ToolCommand {
             """,
         details: """
             This command is meant for tests and small installations, and requires the OpenSSL library. The first call \
-            creates a CA that is valid for ten years. Give ca.pem to every server and client, and keep ca-key.pem \
-            secret, because it can sign certificates.
+            creates a CA that is valid for ten years. Give ca-crl.pem to every server and ca.pem to every client. \
+            Keep ca-key.pem secret, because it can sign certificates.
 
             Each server or client file contains a key and its certificate, and only you can read it. To renew one, \
             issue it again. Without --host, --client or --revoke, you get server-localhost.pem and client-admin.pem.
 
-            ca-crl.pem contains the CA and its revocation list (CRL), and is the trust store for servers with \
-            ssl.crl=true. Renewing does not revoke the old certificate, and --revoke needs the old file. If one call \
-            both revokes and issues certificates, it revokes first.
+            ca-crl.pem contains the CA and its revocation list (CRL). A server or client that has it as its trust \
+            store refuses the revoked certificates. Renewing does not revoke the old certificate, and --revoke needs \
+            the old file. If one call both revokes and issues certificates, it revokes first.
             """,
         options: [host, client, days, revoke], arguments: 1...1, offers: .directories,
         statuses: [(ExitCode.failed, "OpenSSL is not available, or a file cannot be read or written")])

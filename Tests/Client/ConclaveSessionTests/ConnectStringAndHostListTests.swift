@@ -11,6 +11,8 @@ import Testing
             ("127.0.0.1:2181/shop", ["127.0.0.1:2181"], "/shop"),
             ("[::1]:5,[fe80::1]/a/b", ["[::1]:5", "[fe80::1]:2181"], "/a/b"),
             ("::1", ["[::1]:2181"], "/"), ("a:1,a:1", ["a:1"], "/"),
+            ("a:1,b:2,", ["a:1", "b:2"], "/"), (",a:1,, ,b:2,\n", ["a:1", "b:2"], "/"), ("a:1,/shop", ["a:1"], "/shop"),
+            ("a/my shop/x", ["a:2181"], "/my shop/x"), ("a/shop:1/b;c", ["a:2181"], "/shop:1/b;c"),
         ] as [(String, [String], String)])
     func valid(_ text: String, _ hosts: [String], _ chroot: String) throws {
         let parsed = try ConnectString(text)
@@ -21,11 +23,28 @@ import Testing
     @Test(
         "Malformed connect strings are refused",
         arguments: [
-            "", ",", "a,,b", "a:", "a:0", "a:65536", "a:x", "[::1", "[::1]5", "a b:1", "a/x/", "a//x", "a/./x", ":1",
+            "", ",", " , /a", "a/x,b/y", "a:", "a:0", "a:65536", "a:x", "[::1", "[::1]5", "a b:1", "a/x/", "a//x",
+            "a/./x", ":1",
             "[]:1",
         ])
     func invalid(_ text: String) {
         #expect(throws: ZooKeeperError.self) { try ConnectString(text) }
+    }
+
+    @Test(
+        "A list with a misplaced chroot, or in another notation, is refused with its right spelling",
+        arguments: [
+            ("a:1/s,b:2/s", "a:1,b:2/s"), ("a/s/t,b/s/t,c/s/t", "a,b,c/s/t"), ("a:1/s,b:2", "a:1,b:2/s"),
+            ("a:1,b:2/s,c", "a:1,b:2,c/s"), ("a:1/s/, b:2/s/", "a:1,b:2/s"), ("a:1/,b:2/", "a:1,b:2"),
+            ("[::1]:1/s,[::2]/s", "[::1]:1,[::2]/s"), ("a:1/s;b:2/s", "a:1,b:2/s"), ("a/s b/s", "a,b/s"),
+            ("a:1/s b:2", "a:1,b:2/s"), ("a:1/s\nb:2/s\n", "a:1,b:2/s"), ("a:1/s,", "a:1/s"), ("a:1/s;", "a:1/s"),
+            ("a:1/s ", "a:1/s"), ("a:1;b:2", "a:1,b:2"), ("a;b", "a,b"), ("a:1 b:2/s", "a:1,b:2/s"),
+            (#""a:1,b:2/s""#, "a:1,b:2/s"), ("['a:1', 'b:2']", "a:1,b:2"), ("[a:1, b:2/s]", "a:1,b:2/s"),
+            ("zk://a:1,b:2/s", "a:1,b:2/s"), ("zk://a:1,zk://b:2", "a:1,b:2"),
+        ])
+    func misspelt(_ text: String, _ spelling: String) {
+        let error = #expect(throws: ZooKeeperError.self) { try ConnectString(text) }
+        #expect(error?.code == .badArguments && error?.message.hasSuffix("; write \"\(spelling)\"") == true)
     }
 
     @Test(

@@ -74,7 +74,7 @@ import VirtualTime
     }
 
     /// Why a server or this client does not do a read of many nodes.
-    enum Excess: CaseIterable { case request, answer, server }
+    enum Excess: CaseIterable { case request, answer, server, apacheServer }
 
     @Test(
         "A multi-read that is too large is split in halves, in order, down to single nodes",
@@ -103,6 +103,7 @@ import VirtualTime
             switch excess {
             case .request: peer.refuse(xid, SizeRefusal(bytes: 100, limit: 50))
             case .server: peer.refuse(xid, .marshallingError)
+            case .apacheServer: peer.refuse(xid, .badArguments)
             case .answer:
                 let long = MultiResult.data([UInt8](repeating: 1, count: 70_000 / parts.count), .owned())
                 peer.reply(xid, .multi(parts.map { _ in long }), to: .multiRead)
@@ -119,6 +120,29 @@ import VirtualTime
                 #expect(result == .data(NodeData(data: [1, 1, 1], stat: .owned())))
             }
         }
+    }
+
+    @Test("A multi-read throws badArguments with the right path if the server also refuses that read by itself")
+    func badRead() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let (client, peer) = try await server.client()
+        async let reading = LostConnectionTests.error { _ = try await client.read([.data("/good"), .data("/bad")]) }
+        peer.refuse(try await peer.request().0, .badArguments)
+        peer.reply(try await peer.request().0, .data([], .owned()), to: .getData)
+        peer.refuse(try await peer.request().0, .badArguments)
+        let error = try #require(await reading)
+        #expect(error.code == .badArguments && error.path == "/bad")
+    }
+
+    @Test("A refused multi-read without any reads throws, because it cannot be split")
+    func emptyRead() async throws {
+        let server = try FakeServer()
+        defer { server.stop() }
+        let (client, peer) = try await server.client()
+        async let reading = LostConnectionTests.error { _ = try await client.read([]) }
+        peer.refuse(try await peer.request().0, .badArguments)
+        #expect(await reading?.code == .badArguments)
     }
 
     @Test("A persistent watch whose unread events exceed the limit delivers the earlier events, then throws")

@@ -6,8 +6,8 @@ extension ZooKeeperClient {
     /// Reads any number of nodes, in one request if possible. The reads are not an atomic snapshot, and a failed read
     /// does not affect the others.
     ///
-    /// If the request or its reply is too large, the batch is split in half repeatedly. A single read that is still too
-    /// large has a `badArguments` failure as its result.
+    /// If the request or its reply is too large, or has more reads than the server allows, the batch is split in half
+    /// repeatedly. A single read that is still too large has a `badArguments` failure as its result.
     ///
     /// - Returns: one result for each read, in the same order.
     public func read(_ reads: [ReadOperation]) async throws(ZooKeeperError) -> [ReadResult] {
@@ -55,8 +55,10 @@ extension ZooKeeperClient {
         let outcome = await driver.outcome(of: .multiRead(requests), attempted, path, consistency)
         switch outcome {
         case .failed(let failure) where failure.isTooLong: return nil
-        // Servers return this error when the reply to one request would need more memory than they allow.
-        case .refused(.marshallingError): return nil
+        // Conclave's servers return the first error when the reply would need more memory than they allow. Apache's
+        // return the second since 3.8.8 and 3.9.7, by default above 1,000 reads or 64 MiB of results. If the error has
+        // another cause, the splitting ends at an ordinary read, which reports it.
+        case .refused(.marshallingError) where !reads.isEmpty, .refused(.badArguments) where !reads.isEmpty: return nil
         case .failed, .refused, .reply: break
         }
         let reply = try driver.body(outcome, attempted, path)

@@ -20,7 +20,7 @@ spec:
     - {name: election, port: 3888}
     - {name: metrics, port: 7000}
 ---
-# One virtual address for the pods that are ready. Its clients cannot avoid a failed node, so prefer the name above.
+# One virtual address for the pods that are ready, for clients that resolve names only once, such as go-zookeeper.
 apiVersion: v1
 kind: Service
 metadata:

@@ -43,7 +43,12 @@ package struct DataOpener<D: Disk> {
     package mutating func open() throws(StorageError) -> Opened {
         if try files.prepare() { warnings.append("this server has completed a decision that a crash had interrupted") }
         try files.checkLogs()
-        let decisions = try takeDecisions()
+        var decisions = try takeDecisions()
+        if decisions.keys.contains(.acceptLoss), !decisions.keys.contains(.giveUp), let data = try files.dataLeft() {
+            // The file is removed when the start has succeeded, because a refused start changes no decision.
+            decisions.removeValue(forKey: .acceptLoss)
+            warnings.append("the decision accept-loss is ignored: \(data)")
+        }
         if decisions.keys.contains(.continueAlone), plan.hasOtherVoters {
             // The other members would stop serving when they learn that a new history has replaced theirs.
             throw try refusal(
@@ -53,16 +58,12 @@ package struct DataOpener<D: Disk> {
             try refuseFormerMember(Set(decisions.keys))
         }
         if case let terms?? = decisions[.recover] {
-            if !terms.lacksLogs, decisions[.acceptLoss] == nil, let error = try files.missingLogs() {
+            if !terms.lacksLogs, let error = try files.missingLogs() {
                 throw try refusal(error.description, .lostLogs)
             }
             try recover(terms)
-        } else if decisions.keys.contains(.giveUp) {
-            try giveUp()
-        } else if decisions.keys.contains(.acceptLoss) {
-            // ``Recovery`` drops the damaged files, so the server must be able to start from the rest.
-            try StartPlan.refuse(SurvivingCopy(&files, loader: emptyLoader).problems)
-            try remember(mustSkip: true)
+        } else if decisions.keys.contains(.giveUp) || decisions.keys.contains(.acceptLoss) {
+            try giveUp(awaitsHistory: plan.hasOtherVoters && !decisions.keys.contains(.acceptLoss))
         }
         try noteEpochs()
         let leavesEnsemble = decisions.keys.contains(.continueAlone) ? try ensembleRecord() != nil : false
@@ -105,6 +106,7 @@ package struct DataOpener<D: Disk> {
 
     /// Throws if a server that lists no other voter has been a member of an ensemble, beside which it would lead.
     private mutating func refuseFormerMember(_ decisions: Set<Decision>) throws(StorageError) {
+        guard !decisions.contains(.acceptLoss) else { return }
         let (history, current, givesUp) = (try files.history(), try files.currentEpoch(), decisions.contains(.giveUp))
         // A crash can leave a restore without its epoch files, and a member with a promise but no current epoch.
         let epoch = try max(files.highestStoredEpoch(), history.record?.epoch ?? 0)
@@ -114,18 +116,19 @@ package struct DataOpener<D: Disk> {
         var loader = emptyLoader
         let intact = try (givesUp ? MemberData() : files.loadIntactPart(into: &loader)).recovered
         let hasData = isMember ? !intact.isBlank : intact.lastZxid > .zero
-        if hasData ? !isMember || plan.wasAgreedOn(in: loader.tree) : decisions.contains(.acceptLoss) { return }
+        if hasData, !isMember || plan.wasAgreedOn(in: loader.tree) { return }
         throw StorageError(
             .layout, "this server has been a member of an ensemble, and its configuration lists no other voter"
         ).advising(.listVoters(orElse: hasData ? .continueAlone : .acceptLoss), for: history)
     }
 
-    private mutating func giveUp() throws(StorageError) {
+    /// - Parameter awaitsHistory: whether the server must get its next history from another server.
+    private mutating func giveUp(awaitsHistory: Bool) throws(StorageError) {
         // The mark also shows that the disk has room for the empty files that follow.
         try remember(mustSkip: true)
         var warning: String?
         defer { if let warning { warnings.append(warning) } }
-        try files.setAside(awaitsHistory: plan.hasOtherVoters) {
+        try files.setAside(awaitsHistory: awaitsHistory) {
             warning = "this server has given up its data; the files are now in \($0)"
         }
     }
@@ -148,7 +151,6 @@ package struct DataOpener<D: Disk> {
                 "this server was recovered, and begins a history with cluster id \(id) from its data (\(last)); later writes are lost, "
                 + "all sessions have ended, and fencing tokens lie above \(report.zxid.rawValue); its old files are in \($0)"
         }
-        try files.remove(.acceptLoss)
     }
 
     /// Stores the highest epoch that the files know, before a decision removes any of them.
@@ -213,7 +215,7 @@ package struct DataOpener<D: Disk> {
             try files.remove(paths: plan.storedLists)
             try files.remove(.continueAlone)
         }
-        if decisions.contains(.acceptLoss) { try dropSuccessor() }
+        try files.remove(.acceptLoss)
         try advanceEpochs(&opened)
         let seed = opened.found.history.seed
         opened.found.history = try files.history()
@@ -244,14 +246,6 @@ package struct DataOpener<D: Disk> {
         (record.ancestors, record.isBegunByServer) = (parent.ancestorsOfSuccessor, true)
         try files.save(record)
         warnings.append("this server continues alone: its new cluster id \(id) replaces that of its ensemble")
-    }
-
-    private mutating func dropSuccessor() throws(StorageError) {
-        if var record = try files.history().record, let successor = record.successor.take() {
-            try files.save(record)
-            warnings.append("the operator has accepted the loss of the writes under cluster id \(successor)")
-        }
-        try files.remove(.acceptLoss)
     }
 
     // MARK: Epochs

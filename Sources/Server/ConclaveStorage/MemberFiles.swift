@@ -219,7 +219,7 @@ package struct MemberFiles<D: Disk> {
         isHealing = true
     }
 
-    mutating func endHealing(_ volume: inout Volume<D>) throws(StorageError) {
+    private mutating func endHealing(_ volume: inout Volume<D>) throws(StorageError) {
         isHealing = false
         guard try volume.exists(stagePath) else { return }
         try volume.remove(stagePath)

@@ -90,10 +90,12 @@ def person():
             expect((ensemble[3].data if id_ == 3 else "on server 3") in alerts[0]["message"],
                    f"the alert does not name the copy of server 3: {alerts[0]}")
         expect(not any(map(ensemble.role, ensemble.ids)), "a server serves although a write is lost")
-        for id_ in (1, 2):
-            open(os.path.join(ensemble[id_].data, "conclave.accept-loss"), "w").close()
+        for id_ in ensemble.ids:
             expect_equal(ensemble[id_].stop(), 0, "the status of a damaged server that is stopped")
-        ensemble.start(1, 2)
+        for id_, action, status in ((3, "accept-loss", 1), (3, "recover", 0), (1, "give-up", 0), (2, "give-up", 0)):
+            decided = subprocess.run([conclave_tool(), "data", action, ensemble[id_].data], capture_output=True)
+            expect_equal(decided.returncode, status, f"the status of {action} on server {id_}")
+        ensemble.start()
         expect_nodes(ensemble, "ab")
 
 
@@ -138,6 +140,6 @@ CHECKS = [
     ("healing-leader", "a server with a flipped bit, then with an empty disk, gets its data back", from_leader("ccc")),
     ("healing-apache", "the same from Apache's servers", from_leader("caa"), Trait.SLOW),
     ("healing-entries", "two damaged servers mend each other's logs beside one of Apache's", from_each_other),
-    ("healing-person", "an entry is damaged everywhere: nobody serves until the operator accepts the loss", person),
+    ("healing-person", "an entry is damaged everywhere: nobody serves until the operator recovers a copy", person),
     ("resize", "1, 3, 5 and 3 servers under load, with restarts in between", resize),
 ]

@@ -278,12 +278,12 @@ struct ClusterIDTests {
         for id: ServerID in [1, 2] {
             try ring.crash(id) {
                 $0 = SimulatedDisk()
-                $0.put([], at: "/data/" + FileName.acceptLoss)
+                $0.put([], at: "/data/" + Decision.acceptLoss.fileName)
             }
         }
         ring.endSilence()
         ring.advance(milliseconds: 30_000)
-        #expect(ring.allServe(1...4))
+        #expect(ring.serving.isEmpty && ring.shows(4, at: 3))
     }
 
     @Test("One voter grows to three by a new server list, and a member that then loses its disk cannot vote")

@@ -80,11 +80,14 @@ import Testing
         #expect(try decisions.history()?.successor != nil)
     }
 
-    @Test("The operator can return to the replaced history by accepting the loss of the new history's writes")
+    @Test("The operator can return to the replaced history by recovering it, but not with accept-loss")
     mutating func returns() throws {
         meet(ring.ids)
         try decide(.giveUp, on: 1)
         for id: ServerID in [2, 3] { try decide(.acceptLoss, on: id) }
+        #expect(ring.serving.isEmpty)
+        try ring.crash(3) { try $0.record(.recover) }
+        ring.advance(milliseconds: 30_000)
         #expect(ring.allServe(1...4) && !ring.shows(5, at: 1))
     }
 

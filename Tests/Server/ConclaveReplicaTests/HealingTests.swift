@@ -2,6 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveSimulator
+import ConclaveTree
 import Testing
 
 /// Servers whose disks have lost something.
@@ -70,35 +71,41 @@ struct HealingTests {
         #expect(ring.hasSaid(1, "log.100000001 at byte") && !ring.hasSaid(1, "Restore"))
     }
 
-    @Test("Two members with empty disks form no quorum with the intact third until the operator accepts a loss")
+    @Test("Two members with empty disks form no quorum with the intact third, even after accept-loss")
     func twoEmpty() throws {
         var ring = try ReplicaRing.written()
         try ring.restart { id, disk in if id != 1 { disk = SimulatedDisk() } }
         ring.advance(milliseconds: 40_000)
         #expect(ring.serving.isEmpty)
-        try ring.crash(2) { $0.put([], at: "/data/conclave.accept-loss") }
-        ring.advance(milliseconds: 5_000)
-        #expect(ring.allServe(1...4))
+        try ring.restart { id, disk in if id != 1 { disk.put([], at: "/data/conclave.accept-loss") } }
+        ring.advance(milliseconds: 40_000)
+        #expect(ring.serving.isEmpty && ring.advisesRecovery(2, of: 1))
         #expect(ring.disk(2).contents(of: "/data/conclave.accept-loss") == nil)
     }
 
-    @Test("With accept-loss, members serve the writes before the corruption and keep the damaged logs for good")
+    @Test("Members with intact writes before a corruption ignore accept-loss, and advise a recovery")
+    func ignoresAcceptedLoss() throws {
+        var ring = try ReplicaRing.written()
+        try ring.restart { _, disk in
+            try disk.spoil(node: 3)
+            disk.put([], at: "/data/conclave.accept-loss")
+        }
+        ring.advance(milliseconds: 40_000)
+        #expect(ring.serving.isEmpty && ring.advisesRecovery(1, of: 3))
+    }
+
+    @Test("With accept-loss, members without intact data begin an empty history, and keep their logs")
     func acceptsLoss() throws {
         var ring = try ReplicaRing.written()
-        try ring.restart { id, disk in
-            try disk.spoil(node: 3)
-            if id != 3 { disk.put([], at: "/data/conclave.accept-loss") }
+        let last = ring.nodes[0].tree.lastProcessed
+        try ring.restart { _, disk in
+            disk.lose(SimulatedDisk.folder + "snapshot.0")
+            disk.put([], at: "/data/conclave.accept-loss")
         }
         ring.advance(milliseconds: 5_000)
-        #expect(ring.allServe(1...2) && !ring.shows(4, at: 3))
-        #expect(ring.nodes.allSatisfy { $0.currentEpoch > 1 })
-        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001.1").count == 5)
-
-        // The file may be the only copy of the lost writes, so a later automatic healing must leave it.
-        try ring.crash(1) { try $0.spoil(node: 2) }
-        ring.advance(milliseconds: 5_000)
-        #expect(ring.disk(1).contents(of: SimulatedDisk.folder + "conclave.damaged/log.100000001") != nil)
-        #expect(try ring.disk(1).entries(of: SimulatedDisk.folder + "conclave.damaged/log.100000001.1").count == 5)
+        #expect(ring.serving == ring.ids && !ring.shows(1, at: 3))
+        #expect(ring.nodes.allSatisfy { $0.currentEpoch > Int64(last.epoch) })
+        #expect(ring.disk(1).contents(of: SimulatedDisk.folder + "conclave.replaced/1/log.100000001") != nil)
     }
 
     @Test("While a voter is unreachable, an emptied member waits for its forgotten promises to lapse before it follows")

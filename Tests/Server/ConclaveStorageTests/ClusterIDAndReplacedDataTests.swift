@@ -135,22 +135,6 @@ import Testing
         #expect(try History.recover(store.disk.afterCrash(.nothing, seed: 0)).recovered.lastZxid == zxid)
     }
 
-    @Test("Accepting data loss a second time keeps the files that the first time set aside", arguments: [false, true])
-    func secondLoss(isFirstEntryCorrupt: Bool) throws {
-        var disk = try History.threeFiles()
-        let folder = History.versionFolder + "/" + FileName.damaged + "/"
-        var kept: [String: [UInt8]] = [:]
-        for name in ["log.15.1", "log.15.2"] {
-            // A log without an intact first entry is moved aside. Any other is copied and truncated.
-            let size = try #require(disk.contents(of: History.log(21))).count
-            disk.flipBit(8 * (isFirstEntryCorrupt ? 40 : size - 10), in: History.log(21))
-            kept[name] = disk.contents(of: History.log(21))
-            disk.put([], at: History.folder + "/" + FileName.acceptLoss)
-            try alone(&disk)
-        }
-        for (name, bytes) in kept { #expect(disk.contents(of: folder + name) == bytes, "\(name)") }
-    }
-
     @Test(
         "An interrupted give-up of the data resumes in the same folder, and a later give-up uses a new folder",
         arguments: [History.folder, "/logs"])

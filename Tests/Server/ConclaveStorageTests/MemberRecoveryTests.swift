@@ -153,26 +153,18 @@ import Testing
         #expect(try Started(disk).found.epochs == Self.epochs)
     }
 
-    @Test(
-        "A crash while damaged files are set aside neither hides the damage nor undoes an accepted data loss",
-        arguments: [false, true])
-    func crashes(hasConsent: Bool) throws {
+    @Test("A crash while damaged files are set aside does not hide the damage")
+    func crashes() throws {
         var disk = try disk()
         disk.flipBit(1_500, in: History.log(2 << 32 + 1))
-        if hasConsent { disk.put([], at: History.folder + "/" + FileName.acceptLoss) }
         disk.capturesCrashes = true
         var store = try Started(disk).store
-        if !hasConsent { _ = try store.beginHealing() }
+        _ = try store.beginHealing()
         #expect(store.disk.captures.count > 20)
         for (index, moment) in store.disk.captures.enumerated() {
             for survival in Survival.allCases {
                 let next = try Started(moment.afterCrash(survival, seed: UInt64(index)))
-                if hasConsent {
-                    #expect(next.found.soundness == .whole && next.target.zxids == Array(Self.zxids.prefix(4)))
-                    #expect(next.found.epochs.accepted == 5)
-                } else {
-                    #expect(next.found.soundness.isDamaged || next.found.soundness == .fetching)
-                }
+                #expect(next.found.soundness.isDamaged || next.found.soundness == .fetching)
             }
         }
     }

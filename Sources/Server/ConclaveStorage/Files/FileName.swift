@@ -52,7 +52,6 @@ package enum FileName {
     /// The file in which an embedded replica records the cluster id of restored data, once it has removed its member
     /// list from before the restore.
     package static let relisted = "conclave.relisted"
-    package static let acceptLoss = Decision.acceptLoss.fileName
     /// The suffix of files that are still being written. A crash can leave such files behind.
     package static let temporarySuffix = ".tmp"
 
@@ -66,7 +65,9 @@ package enum FileName {
     }
 
     /// Returns whether `name` is one of the records by which recovery detects that files are missing.
-    static func isRecordOfFiles(_ name: String) -> Bool { [confirmed, member, logPlace, logOwner].contains(name) }
+    private static func isRecordOfFiles(_ name: String) -> Bool {
+        [confirmed, member, logPlace, logOwner].contains(name)
+    }
 
     static func hexadecimal(_ zxid: Zxid) -> String { String(UInt64(bitPattern: zxid.rawValue), radix: 16) }
 

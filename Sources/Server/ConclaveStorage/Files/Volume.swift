@@ -100,17 +100,6 @@ package struct Volume<D: Disk> {
         }
     }
 
-    /// Returns the first of the paths `name.1`, `name.2` and so on that does not exist in `directory`. The number also
-    /// protects the file from automatic healing, which deletes only set-aside files with their original names.
-    mutating func unusedPath(for name: String, in directory: String) throws(StorageError) -> String {
-        var (path, number) = (PathText.join(directory, name + ".1"), 1)
-        while try exists(path) {
-            number += 1
-            path = PathText.join(directory, "\(name).\(number)")
-        }
-        return path
-    }
-
     /// Syncs the contents of an existing file. The caller must sync the folder to make the name durable.
     mutating func synchronize(path: String) throws(StorageError) {
         let file = try openForWriting(path)

@@ -13,7 +13,7 @@ package enum Decision: String, CaseIterable, Sendable {
     case continueAlone = "continue-alone"
     /// The server sets its files aside and starts empty.
     case giveUp = "give-up"
-    /// The server continues although acknowledged writes may be missing from its files.
+    /// A server that has no intact data starts like a new one, so that it can begin an empty history.
     case acceptLoss = "accept-loss"
 
     package var fileName: String { "conclave." + rawValue }

@@ -72,8 +72,8 @@ package enum Remedy: Hashable, Sendable {
                 + "writes, and start Conclave 0.2.0 or later on its files"
         case .restoreOrBeginEmpty:
             return "restore a backup, because no voter that answers can load any; an observer may still have a copy. "
-                + "To lose everything and begin with an empty tree, as a new ensemble does, stop a majority of the "
-                + "servers, run this command on each and start them: " + run(.acceptLoss)
+                + "To lose everything and begin with an empty tree, as a new ensemble does, stop all "
+                + "servers, run this command on each, and then start them: " + run(.acceptLoss)
         case .restoreOrRecoverAlone(let last):
             return "Otherwise restore a backup; or, to "
                 + (last.map { "go on with the intact data (\($0)) and lose all later writes, run: " + run(.recover) }

@@ -14,18 +14,13 @@ struct DamagedFiles<D: Disk> {
         }
     }
 
-    /// Moves the selected files to `conclave.damaged`.
-    ///
-    /// - Parameter keepsEarlier: whether a file of the same name that is already there must not be overwritten.
-    func moveAside(keepsEarlier: Bool = true, _ volume: inout Volume<D>, where isSelected: (String) -> Bool)
-        throws(StorageError)
-    {
+    /// Moves the files of the store to `conclave.damaged`, where they replace those of the same names.
+    func moveAside(_ volume: inout Volume<D>) throws(StorageError) {
         for folder in directory.folders {
             let aside = DataDirectory.aside(folder)
             try volume.createDurableDirectory(aside)
-            for name in try volume.list(folder) where isSelected(name) {
-                let target = keepsEarlier ? try volume.unusedPath(for: name, in: aside) : PathText.join(aside, name)
-                try volume.rename(PathText.join(folder, name), to: target)
+            for name in try volume.list(folder) where FileName.isStoreFile(name) {
+                try volume.rename(PathText.join(folder, name), to: PathText.join(aside, name))
             }
             try volume.synchronizeDirectory(aside)
             try volume.synchronizeDirectory(folder)

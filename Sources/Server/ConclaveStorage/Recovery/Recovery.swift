@@ -135,11 +135,9 @@ package struct Recovery<D: Disk> {
         let isFounder = try parts.volume.exists(PathText.join(directory.logRoot, FileName.initialize))
         if try parts.member.stage(&parts.volume) == .moving { try moveAside() }
         var data = try examine(server, into: &target)
-        if acceptsLoss {
-            if data.soundness != .whole { data = try acceptLoss(server, data, into: &target) }
-            try Decision.acceptLoss.remove(from: directory, &parts.volume)
-        }
-        if isFounder || acceptsLoss, data.soundness == .empty { data.soundness = .whole }
+        // The server stays empty instead of whole, so that it casts no vote for a copy that lacks acknowledged writes.
+        if acceptsLoss, data.soundness == .blank { data = try examineWithSnapshot(server, into: &target) }
+        if isFounder, data.soundness == .empty { data.soundness = .whole }
         if case let mark = directory.snapshotPath(FileName.givenUp), try parts.volume.exists(mark) {
             data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && parts.lastZxid <= .zero
             if !data.needsHistory { try parts.volume.remove(mark) }
@@ -147,20 +145,6 @@ package struct Recovery<D: Disk> {
             if data.needsHistory, data.soundness == .whole { data.soundness = .empty }
         }
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
-        return data
-    }
-
-    /// Carries out `accept-loss` for a member whose data is not whole.
-    private mutating func acceptLoss(_ server: Int64, _ found: MemberData, into target: inout some RecoveryTarget)
-        throws(StorageError) -> MemberData
-    {
-        var data = found
-        if found.soundness.isDamaged { try truncateBeforeDamage(writesEpochs: true) }
-        try parts.member.endHealing(&parts.volume)
-        if found.recovered.isBlank { data = try examineWithSnapshot(server, into: &target) }
-        data.soundness = .whole
-        data.recovered.warnings.append(
-            "\(FileName.acceptLoss) was found: this server votes with a history that ends at \(parts.lastZxid)")
         return data
     }
 
@@ -176,12 +160,7 @@ package struct Recovery<D: Disk> {
         return data
     }
 
-    private mutating func truncateBeforeDamage(writesEpochs: Bool) throws(StorageError) {
-        let salvage = Salvage<D>(directory: directory, options: options)
-        try salvage.truncateBeforeDamage(writesEpochs: writesEpochs, &loader, &parts.member, &parts.volume)
-    }
-
-    // MARK: Standalone servers and the operator's decisions
+    // MARK: Standalone servers
 
     private mutating func recoverStandalone(into target: inout some RecoveryTarget, leavesEnsemble: Bool)
         throws(StorageError) -> MemberData
@@ -190,10 +169,13 @@ package struct Recovery<D: Disk> {
         var data = MemberData()
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
         let found = data.history.record
-        let hasLost = try loadAlone(&data, into: &target)
+        if found?.deployment == .alone, try !directory.snapshotFiles(&parts.volume).isEmpty {
+            try LogPairing.checkPresence(directory, &parts.volume)
+        }
+        data.recovered = try load(into: &target)
         guard !leavesEnsemble else { return data }
         var random = SeededRandom(seed: data.history.seed)
-        let kept = found?.deployment == .ensemble || data.recovered.isNew || hasLost ? nil : found?.claim.settledID
+        let kept = found?.deployment == .ensemble || data.recovered.isNew ? nil : found?.claim.settledID
         // The record's epoch is ahead of the log until the first transaction after a ``FirstEpoch``.
         let epoch = max(
             Int64(max(parts.lastZxid, .zero).epoch), kept != nil && found?.deployment == .alone ? found?.epoch ?? 0 : 0,
@@ -202,39 +184,15 @@ package struct Recovery<D: Disk> {
             .settled(kept ?? ClusterID(random: random.next())), .alone, epoch: epoch, met: found?.met ?? [])
         if !data.recovered.isNew { record.ancestors = found?.ancestors ?? [] }
         if kept != nil { record.fork = found?.fork }
-        record.isBegunByServer = data.recovered.isNew || hasLost || kept != nil && found?.isBegunByServer == true
+        record.isBegunByServer = data.recovered.isNew || kept != nil && found?.isBegunByServer == true
         if record != found { try record.publish(in: directory.snapshots, &parts.volume) }
         if kept == nil, let member = try MemberRecord.read(in: directory.snapshots, &parts.volume) {
             data.recovered.warnings.append(
                 "\(directory.snapshots) holds the files of server \(member.server) of an ensemble; they begin a history "
                     + "of their own now, so the server cannot rejoin that ensemble")
         }
-        try Decision.acceptLoss.remove(from: directory, &parts.volume)
         (data.history.record, data.history.seed) = (record, random.next())
         return data
-    }
-
-    /// - Returns: whether the files were damaged, and the operator has accepted the loss.
-    private mutating func loadAlone(_ data: inout MemberData, into target: inout some RecoveryTarget)
-        throws(StorageError) -> Bool
-    {
-        let untouched = try Decision.acceptLoss.isPending(in: directory, &parts.volume) ? target : nil
-        do throws(StorageError) {
-            if data.history.record?.deployment == .alone, try !directory.snapshotFiles(&parts.volume).isEmpty {
-                try LogPairing.checkPresence(directory, &parts.volume)
-            }
-            data.recovered = try load(into: &target)
-            return false
-        } catch {
-            guard let untouched, error.isDamage else { throw error }
-            try truncateBeforeDamage(
-                writesEpochs: try parts.volume.exists(directory.snapshotPath(FileName.currentEpoch)))
-            target = untouched
-            data.recovered = try load(into: &target)
-            data.recovered.warnings.append(
-                "the operator has accepted a loss: the history now ends at \(parts.lastZxid)")
-            return true
-        }
     }
 
     // MARK: Loading and healing
@@ -302,8 +260,7 @@ package struct Recovery<D: Disk> {
     }
 
     private mutating func moveAside() throws(StorageError) {
-        try DamagedFiles(directory: directory).moveAside(
-            keepsEarlier: false, &parts.volume, where: FileName.isStoreFile)
+        try DamagedFiles(directory: directory).moveAside(&parts.volume)
         try parts.member.write(.fetching, &parts.volume)
     }
 }

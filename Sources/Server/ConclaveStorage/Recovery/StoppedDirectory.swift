@@ -103,6 +103,25 @@ package struct StoppedDirectory<D: Disk> {
         return data
     }
 
+    /// Returns why `accept-loss` must not be carried out, or `nil` if no data is left that `recover` could keep. Only
+    /// a recovery skips the IDs and sequence numbers that the lost writes have used.
+    package mutating func objectionToAcceptingLoss() throws(StorageError) -> StorageError? {
+        guard try !pendingDecisions().contains(where: { $0.decision == .giveUp && $0.objection == nil }) else {
+            return nil
+        }
+        return try dataLeft()
+    }
+
+    /// Returns the finding that `recover` could keep data here, or `nil` if it could not.
+    package mutating func dataLeft() throws(StorageError) -> StorageError? {
+        var nothing = NoTarget()
+        guard let last = try loadIntactPart(into: &nothing).lastIntactWrite, last.zxid > .zero else { return nil }
+        return StorageError(
+            .misuse, "accept-loss is for a server without data, and this one has intact data (\(last))",
+            advice: "To go on with that data and repeat no ID, run: conclave data recover "
+                + PathText.quoted(directory.root))
+    }
+
     /// Returns the finding that the volume of the logs is lost or not mounted, or `nil` if it is there.
     package mutating func missingLogs() throws(StorageError) -> StorageError? {
         do throws(StorageError) { try LogPairing.check(directory, &volume) } catch {

@@ -109,18 +109,18 @@ def after_continue_alone(row):
 
 def after_accept_loss_in_ensemble(row):
     ensemble = with_stale_survivor(row, creates_database=False)
-    for id_ in OTHERS:
+    shutil.rmtree(Path(ensemble[SURVIVOR].data, "version-2"))
+    for id_ in ensemble.ids:
         tool("data", "accept-loss", ensemble[id_].data)
-    ensemble.start(SURVIVOR, OTHERS[0])
-    ensemble.start(OTHERS[1])
-    expect(has_node(ensemble[OTHERS[1]], "/kept"), "the ensemble lacks the survivor's data")
+    ensemble.start()
+    expect(not has_node(ensemble[SURVIVOR], "/kept"), "the ensemble has not begun with an empty tree")
     return ensemble[SURVIVOR]
 
 
-def after_accept_loss_standalone(row):
+def after_recover_standalone(row):
     server = standalone_server(row)
     spoil(server, "b")
-    tool("data", "accept-loss", server.data)
+    recover(server, ids="none")
     server.start()
     expect_equal([has_node(server, path) for path in ("/a", "/b")], [True, False], "whether the server has /a and /b")
     return server
@@ -170,7 +170,7 @@ def after_total_loss(row):
     return ensemble[SURVIVOR]
 
 
-CASES = (after_recover, after_continue_alone, after_accept_loss_in_ensemble, after_accept_loss_standalone,
+CASES = (after_recover, after_continue_alone, after_accept_loss_in_ensemble, after_recover_standalone,
          after_give_up_standalone, after_restore, after_loss_of_every_version_2, after_total_loss)
 
 

@@ -46,7 +46,7 @@ import Testing
     mutating func crashes(decision: Decision) throws {
         try server.write("a")
         let (last, firstLog) = (try server.write("b").token, server.disk.contents(of: server.logs[0]))
-        server.disk.lose(server.logs[1])
+        server.disk.lose(decision == .acceptLoss ? SimulatedDisk.folder + "snapshot.0" : server.logs[1])
         try server.disk.record(decision)
         server.disk.capturesCrashes = true
         let moments = try server.open().store.disk.captures
@@ -56,11 +56,50 @@ import Testing
                 server.disk = moment.afterCrash(survival, seed: UInt64(index))
                 let (token, before) = try server.write("c")
                 #expect(
-                    token.epoch > last.epoch && before == (decision == .giveUp ? [] : ["a"]), "\(index) \(survival)")
+                    token.epoch > last.epoch && before == (decision == .recover ? ["a"] : []), "\(index) \(survival)")
                 #expect(server.files.values.contains(firstLog))
                 #expect(try server.write("b").before.contains("c"), "\(index) \(survival)")
             }
         }
+    }
+
+    @Test("A server with intact data ignores accept-loss, and its refusal to start names recover")
+    mutating func dataLeft() throws {
+        for name in ["a", "b"] { try server.write(name) }
+        server.disk.lose(server.logs[1])
+        try server.disk.record(.acceptLoss)
+        let error = #expect(throws: StorageError.self) { try server.open() }
+        #expect(error?.description.contains("conclave data recover") == true)
+        #expect(server.warnings.contains { $0.contains("accept-loss is ignored") })
+        try server.disk.record(.recover)
+        #expect(try server.write("c").before == ["a"])
+        #expect(server.disk.contents(of: "/data/" + Decision.acceptLoss.fileName) == nil)
+    }
+
+    @Test("Despite db.autocreate=false, a member is empty instead of blank after accept-loss, and after later starts")
+    mutating func blankMember() throws {
+        let list = try EnsembleConfiguration(text: "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2")
+        var plan = StartPlan(member: .init(1, of: list), at: server.time)
+        plan.createsDatabase = false
+        for soundness in [DataIntegrity.blank, .empty, .empty] {
+            let opened = try server.open(plan: plan)
+            #expect(opened.found.soundness == soundness)
+            server.disk = opened.store.disk.afterCleanEnd()
+            if soundness == .blank { try server.disk.record(.acceptLoss) }
+        }
+    }
+
+    @Test("A damaged member can continue alone after it has been recovered and started once")
+    mutating func damagedMemberAlone() throws {
+        server.disk = try ReplicaRing.written().disk(1).afterCleanEnd()
+        try server.disk.spoil(node: 3)
+        try server.disk.record(.recover)
+        let list = try EnsembleConfiguration(text: "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2")
+        let recovered = try server.open(plan: StartPlan(member: .init(1, of: list), at: server.time))
+        server.disk = recovered.store.disk.afterCleanEnd()
+        try server.disk.record(.continueAlone)
+        #expect(try server.open().tree.nodeCount == recovered.tree.nodeCount)
+        #expect(server.warnings.contains { $0.contains("continues alone") })
     }
 
     @Test(
@@ -91,7 +130,7 @@ import Testing
 
     @Test(
         "A standalone start that refuses a member's incomplete files changes none of them",
-        arguments: [Decision.continueAlone, .acceptLoss, .recover])
+        arguments: [Decision.continueAlone, .recover])
     mutating func refusedStart(decision: Decision) throws {
         server.disk = try ReplicaRing.written().disk(1).afterCleanEnd()
         server.disk.lose(SimulatedDisk.firstLog)

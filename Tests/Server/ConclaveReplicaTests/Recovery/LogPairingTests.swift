@@ -38,10 +38,8 @@ import Testing
         #expect(#expect(throws: StorageError.self) { try server.open(logs: "/logs") }?.code == .missing)
     }
 
-    @Test(
-        "A recovery without the log volume is refused unless the operator has known of its loss",
-        arguments: [Decision.recover, .acceptLoss])
-    mutating func unmounted(decision: Decision) throws {
+    @Test("A recovery without the log volume is refused unless the operator has known of its loss")
+    mutating func unmounted() throws {
         try server.write("a", logs: "/logs")
         try server.disk.record(.recover)
         try server.write("b", logs: "/logs")
@@ -49,7 +47,7 @@ import Testing
         server.lose(under: "/logs/")
         let error = #expect(throws: StorageError.self) { try server.open(logs: "/logs") }
         #expect(error?.description.contains("Mount the volume") == true)
-        if decision == .recover { try server.disk.recover(logs: "/logs") } else { try server.disk.record(decision) }
+        try server.disk.recover(logs: "/logs")
         #expect(try server.write("c", logs: "/logs").before == ["a"])
     }
 

@@ -230,12 +230,15 @@ import Testing
         #expect(ring.allServe(1...6))
     }
 
-    @Test("After accept-loss on an emptied member, fencing tokens exceed even those that the stale member missed")
+    @Test("Emptied members do not elect a stale member after accept-loss, but join it once it is recovered")
     mutating func acceptLoss() throws {
         for id: ServerID in [2, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
-        try decide(.acceptLoss, on: 2)
-        meet([1, 2])
-        #expect(ring.serving == [1, 2])
+        for id: ServerID in [2, 3] { try decide(.acceptLoss, on: id) }
+        meet(ring.ids)
+        #expect(ring.serving.isEmpty)
+        try decide(.recover, on: 1)
+        meet([1], milliseconds: 8_000)
+        #expect(ring.allServe(1...4))
         try expectHigherTokens()
     }
 

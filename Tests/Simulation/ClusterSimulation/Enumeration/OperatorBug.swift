@@ -1,6 +1,6 @@
 /// Faults that earlier releases had in its recovery. The enumeration must find each of them.
 package enum OperatorBug: String, CaseIterable, Sendable {
-    /// After `accept-loss`, the next leader only increments the epoch, so that earlier tokens are issued again.
+    /// After a decision that drops writes, the next leader only increments the epoch, so that earlier tokens are issued again.
     case reusesEpochs
     /// Two members that have lost their `version-2` serve an empty tree at once.
     case forgetsMembership
@@ -24,7 +24,7 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     /// The actions to which the search for this bug is restricted. The restriction only saves time.
     var actions: [OperatorStep.Action] {
         switch self {
-        case .reusesEpochs: [.wipe, .acceptLoss, .startWithout]
+        case .reusesEpochs: [.continueAlone, .listSelf]
         case .forgetsMembership: [.wipeVersion2, .startWithout]
         case .decidesBeforeRefusing: [.continueAlone, .cancel, .start]
         case .restoresWithoutVoters: [.restoreAll, .listSelf, .listNone]

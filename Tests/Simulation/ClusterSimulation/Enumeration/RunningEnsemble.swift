@@ -195,7 +195,6 @@ final class RunningEnsemble {
             state.ledger.forgiven.formUnion(
                 others.reduce(WriteSet(first: state.ledger.writes.count)) { $0.subtracting($1) })
         }
-        if decisions.contains(.acceptLoss) { state.ledger.acceptsLoss = true }
         guard before.list != .all || !decisions.isEmpty else { return }
         let now = FileSummary(server.disk.afterCleanEnd(), logDirectory: before.logDirectory)
         if decisions.contains(.recover) || decisions.contains(.continueAlone), let id = now.id, id != before.files.id {
@@ -302,7 +301,6 @@ final class RunningEnsemble {
         }
         if acknowledging.count > 1 { state.excuses.formUnion(excuses.compactMap(\.self)) }
         for side in acknowledging where side.members.count > 1 {
-            state.ledger.acceptsLoss = false
             for index in side.members { (state.members[index].past, state.members[index].isTrial) = (.ordinary, false) }
             for index in servers.indices where servers[index].isRunning && state.members[index].list == .all {
                 let id = state.members[index].files.id
@@ -336,7 +334,7 @@ final class RunningEnsemble {
 
     private func judge(_ side: Side, missing: WriteSet, token: Zxid) {
         var used: Set<Excuse> = []
-        for number in missing.numbers where !state.ledger.acceptsLoss {
+        for number in missing.numbers {
             guard let excuse = excuseForLoss(of: number, by: side) else {
                 return fail(.writesStay, "server \(side.leader + 1) leads without write \(number)")
             }

@@ -194,9 +194,10 @@ struct StoppedEnsemble: Sendable {
         -> [SimulatedDisk]
     {
         var terms = DecisionTerms()
+        var files = StoppedDirectory(
+            disk: disk, dataDirectory: "/data", logDirectory: members[index].files.logDirectory)
+        if decision == .acceptLoss, let objection = try files.objectionToAcceptingLoss() { throw objection }
         if decision == .recover {
-            var files = StoppedDirectory(
-                disk: disk, dataDirectory: "/data", logDirectory: members[index].files.logDirectory)
             _ = try SurvivingCopy.preview(&files, &terms, at: WallTime(milliseconds: time))
         }
         var decisions = PendingDecisions(dataDirectory: "/data", disk: disk)
@@ -259,7 +260,7 @@ struct StoppedEnsemble: Sendable {
         }
         let clock = FirstEpoch.choose(above: nil, at: WallTime(milliseconds: time))
         add(margins(clock), margins(ledger.newestEpoch))
-        add(clock > ledger.newestEpoch, ledger.acceptsLoss, openRestore == nil, isAged, takesSnapshots)
+        add(clock > ledger.newestEpoch, openRestore == nil, isAged, takesSnapshots)
         add(oldWrites.rawValue)
         add(restores, excuses.hashValue, ranked.firstIndex(of: ledger.newestEpoch))
         for member in members {

@@ -18,8 +18,6 @@ struct TokenLedger: Sendable {
     /// For each history that `recover`, `continue-alone` or `restore` has begun, the writes that it must have. These
     /// commands announce the loss of all others.
     var promised: [ClusterID: WriteSet] = [:]
-    /// Whether `accept-loss` has announced the loss of whatever the next leader lacks.
-    var acceptsLoss = false
 
     /// The epoch of the highest token that later tokens must exceed.
     var newestEpoch: Int64 { standing.numbers.map { Int64(writes[$0].token.epoch) }.max() ?? 0 }

@@ -257,16 +257,12 @@ struct Operator {
             return call?.kind == .cannotHeal
                 ? call.flatMap { server.remedies[$0] }.map { (server: server, remedy: $0) } : nil
         }
-        // The operator recovers only a whole copy, beside which the others have begun a history without transactions.
+        // A whole copy asks for its own recovery if the others have begun a history without transactions.
         if let server = calls.first(where: { call in
             guard case .recover(nil, _) = call.remedy else { return false }
             return call.server.replica?.isHealing == false
         })?.server {
-            ensemble.note("OPERATOR: recovers server \(server.id)")
-            mayLose = true
-            ensemble.stop(server)
-            server.decide(.recover)
-            return start(server)
+            return recover(server)
         }
         let named = members.filter { $0.replica?.clusterID != nil }
         let chosen = named.first(where: \.isServing) ?? (named.isEmpty ? nil : named[random.index(below: named.count)])
@@ -274,25 +270,38 @@ struct Operator {
             [.join, .choose].contains($0.remedy) && $0.server.replica?.clusterID != chosen?.replica?.clusterID
         }
         .compactMap { call in call.server.replica?.clusterID.map { (server: call.server, id: $0) } }
-        let hasLeader = chosen?.isServing == true
         for (server, id) in others {
             ensemble.note("OPERATOR: gives up history \(id) on server \(server.id)")
             ensemble.stop(server)
             server.decide(.giveUp)
-            if !hasLeader { acceptLoss(on: server) }
             start(server)
         }
-        guard others.isEmpty, !hasLeader,
-            let server = calls.first(where: { $0.server.replica?.isHealing == true })?.server
-        else { return }
+        guard others.isEmpty, chosen?.isServing != true else { return }
+        for call in calls {
+            if case .recover(let id, _) = call.remedy {
+                return recover(members.first { $0.id == id } ?? call.server)
+            }
+        }
+        if calls.contains(where: { $0.remedy == .restoreOrBeginEmpty }) { beginEmpty() }
+    }
+
+    private mutating func recover(_ server: OperatedServer) {
+        ensemble.note("OPERATOR: recovers server \(server.id)")
+        mayLose = true
         ensemble.stop(server)
-        acceptLoss(on: server)
+        // The command refuses a server that has given up its data since the advice was logged.
+        var files = StoppedDirectory(disk: server.disk, dataDirectory: "/data", logDirectory: server.logDirectory)
+        if (try? files.dataLeft()) != nil { server.decide(.recover) }
         start(server)
     }
 
-    private mutating func acceptLoss(on server: OperatedServer) {
-        ensemble.note("OPERATOR: accepts the loss on server \(server.id)")
+    private mutating func beginEmpty() {
+        ensemble.note("OPERATOR: accepts the loss on all servers")
         mayLose = true
-        server.decide(.acceptLoss)
+        for server in members { ensemble.stop(server) }
+        for server in members {
+            server.decide(.acceptLoss)
+            start(server)
+        }
     }
 }

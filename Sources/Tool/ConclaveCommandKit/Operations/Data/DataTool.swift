@@ -34,7 +34,7 @@ package enum DataTool: ToolCommand {
                 help: "this copy is wrong: set it aside, and fetch the data from the other members"),
             .init(
                 Decision.acceptLoss.rawValue, "SERVER", arguments: 1...1,
-                help: "vote or begin although acknowledged writes are missing; if data is left, prefer recover"),
+                help: "no server has data left: let this one begin with an empty tree"),
             .init("cancel", "SERVER", arguments: 1...1, help: "withdraw the decisions that have not taken effect yet"),
         ],
         examples: """
@@ -77,13 +77,18 @@ package enum DataTool: ToolCommand {
             let earlier = try decisions.all().first { $0.decision == decision && $0.objection(at: now) == nil }
             if let earlier = earlier?.terms { terms.include(earlier) }
             if decision == .recover { rows += try preview(&terms, numbers, data, logs) }
-            if decision == .continueAlone, rows.contains(where: DataSummary.reportsDamage),
-                try !decisions.all().contains(where: { $0.decision == .acceptLoss })
-            {
+            var stopped = StoppedDirectory(disk: FileDisk(), dataDirectory: data, logDirectory: logs)
+            if decision == .acceptLoss, let objection = try stopped.objectionToAcceptingLoss() { throw objection }
+            if decision == .continueAlone, rows.contains(where: DataSummary.reportsDamage) {
+                let remedy =
+                    try stopped.dataLeft() == nil
+                    ? "to begin alone with an empty tree, run accept-loss instead"
+                    : "to go on with their intact part, first run recover, and start the server once with all its "
+                        + "server.N lines"
                 throw ToolFailure(
                     Columns.table(rows).joined(separator: "\n")
-                        + "\nthese files are corrupt or incomplete, so choose another "
-                        + "member; or, to go on with their intact part, run accept-loss first; nothing was written")
+                        + "\nthese files are corrupt or incomplete, so choose another member; or, \(remedy); "
+                        + "nothing was written")
             }
             if !arguments.has(dryRun) {
                 try decisions.record(decision, terms)
@@ -114,7 +119,8 @@ package enum DataTool: ToolCommand {
                 + "once a session timeout has passed since the ensemble last served"
         case .continueAlone: "the server begins a new history; stop the other members and remove them from its list"
         case .giveUp: "the server moves its files to version-2/\(FileName.replaced) and starts empty"
-        case .acceptLoss: "the server goes on with the intact part of its files"
+        case .acceptLoss:
+            "a server without intact data sets its files aside, and begins an empty history unless another server has data"
         }
     }
 
@@ -122,7 +128,7 @@ package enum DataTool: ToolCommand {
         switch decision {
         case .recover, .continueAlone: "every acknowledged write after this server's last zxid"
         case .giveUp: "every write that no other server has; the files stay on disk"
-        case .acceptLoss: "every acknowledged write that the next leader lacks"
+        case .acceptLoss: "every write, and IDs begin again, unless another server has data"
         }
     }
 

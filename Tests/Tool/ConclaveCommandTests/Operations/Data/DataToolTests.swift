@@ -72,7 +72,7 @@ final class DataToolTests {
         #expect(throws: Never.self) { try self.firstLog(in: "/version-2/conclave.replaced/1") }
     }
 
-    @Test("After `data accept-loss`, a standalone server with a corrupt log starts with the writes before the damage")
+    @Test("`data accept-loss` and `continue-alone` name recover for a corrupt log, and record nothing")
     func acceptLoss() async {
         await #expect(processExitsWith: .success) { try await DataToolTests().checkAcceptLoss() }
     }
@@ -85,10 +85,29 @@ final class DataToolTests {
         bytes[place.lowerBound] ^= 1
         try bytes.write(to: log)
         await #expect(throws: ZooKeeperError.self) { try await self.serve(self.folder.path) }
-        let result = await tool.run("data", "accept-loss", folder.path)
-        #expect(result.status == 0 && result.output.contains(/last zxid +0x[0-9a-f]+00000002\n/), "\(result)")
+        for action in ["accept-loss", "continue-alone"] {
+            let result = await tool.run("data", action, folder.path)
+            #expect(result.status == 1 && result.errors.contains(/run(: conclave data)? recover/), "\(result)")
+        }
+        #expect(await tool.run("data", "show", folder.path).output.contains("no decision is pending"))
+        #expect(await tool.run("data", "recover", folder.path).status == 0)
         #expect(try await serve(folder.path) == ["kept"])
+    }
+
+    @Test("After `data accept-loss`, a standalone server without an intact snapshot begins with an empty tree")
+    func acceptTotalLoss() async {
+        await #expect(processExitsWith: .success) { try await DataToolTests().checkAcceptTotalLoss() }
+    }
+
+    private func checkAcceptTotalLoss() async throws {
+        try await serve(folder.path) { _ = try await $0.create("/lost") }
+        try FileManager.default.removeItem(atPath: folder.path + "/version-2/snapshot.0")
+        await #expect(throws: ZooKeeperError.self) { try await self.serve(self.folder.path) }
+        #expect(await tool.run("data", "accept-loss", folder.path).status == 0)
+        let names = try await serve(folder.path) { _ = try await $0.create("/new") }
+        #expect(names == ["new"])
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/conclave.accept-loss"))
+        #expect(throws: Never.self) { try self.firstLog(in: "/version-2/conclave.replaced/1") }
     }
 
     @Test("An ensemble member starts as a standalone server only after `data continue-alone`")

@@ -35,4 +35,18 @@ package enum DigestIdentity {
         let user = credential.prefix { $0 != UInt8(ascii: ":") }
         return String(decoding: user, as: UTF8.self) + ":" + Base64.encode(algorithm.hash(credential))
     }
+
+    /// What to tell a person whose `digest` id is not well formed. It does not quote the id, which may hold a password.
+    package static let requirement =
+        "a digest id must be USER:HASH, where HASH is the hash of USER:PASSWORD in Base64, and never the password itself; "
+        + "auth::cdrwa names the identities that you have logged in with"
+
+    /// Whether ``make(credential:_:)`` can return `id`, with any algorithm. Every other id matches no client.
+    package static func isWellFormed(_ id: String) -> Bool {
+        let parts = id.split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 2, let hash = Base64.decode(String(parts[1])), Base64.encode(hash) == parts[1] else {
+            return false
+        }
+        return DigestAlgorithm.allCases.contains { $0.hash([]).count == hash.count }
+    }
 }

@@ -3,17 +3,17 @@ import ConclaveLibC
 /// Replaces a user's file atomically. Other programs always read either the old or the new content, even after a crash.
 package enum AtomicFile {
     /// Writes a temporary file in the same directory, syncs it, and renames it to `name`. Follows symbolic links. Keeps
-    /// the old file's mode, and its owner and group where permitted.
-    package static func write(_ bytes: [UInt8], to name: String) throws(SystemError) {
+    /// the old file's mode, and its owner and group where permitted. The umask applies to `modeIfNew`.
+    package static func write(_ bytes: [UInt8], to name: String, modeIfNew: UInt16 = 0o666) throws(SystemError) {
         let path = resolved(name)
         var link = stat()
         if stat(path, &link) != 0, lstat(path, &link) == 0 {
             throw SystemError("it is a dangling symbolic link", errno: .invalid)
         }
-        try replace(path, with: bytes, modeIfNew: 0o666)
+        try replace(path, with: bytes, modeIfNew: modeIfNew)
     }
 
-    /// Works like ``write(_:to:)``, but replaces a symbolic link instead of following it.
+    /// Works like ``write(_:to:modeIfNew:)``, but replaces a symbolic link instead of following it.
     package static func replace(_ path: String, with bytes: [UInt8], modeIfNew: UInt16) throws(SystemError) {
         var old = stat()
         let exists = stat(path, &old) == 0

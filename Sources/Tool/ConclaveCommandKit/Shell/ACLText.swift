@@ -1,14 +1,29 @@
 import ConclaveArguments
+import ConclaveClient
 import ConclaveCore
 
 /// Access control lists as people write them: `world:anyone:cdrwa,digest:user:hash:r`.
 package enum ACLText {
+    private static let noHash = ShellError(DigestIdentity.requirement)
+
     /// Reads a list; the id of an entry is everything between its first and its last colon.
-    package static func parse(_ text: String) throws(ShellError) -> [ACL] {
+    ///
+    /// A `digest` id without a hash is refused, because it would match nobody and put a password into the servers' logs.
+    ///
+    /// - Parameter logins: the user's own credentials. A random password can look like a hash.
+    package static func parse(_ text: String, logins: [Credential] = []) throws(ShellError) -> [ACL] {
         var list: [ACL] = []
         for entry in entries(text) {
             guard let first = entry.firstIndex(of: ":"), let last = entry.lastIndex(of: ":"), first != last else {
                 throw ShellError("\(entry) does not have the form scheme:id:perm")
+            }
+            let identity = Identity(scheme: String(entry[..<first]), id: String(entry[first..<last].dropFirst()))
+            // This check comes first, because the next error would quote a part of a password.
+            if identity.scheme == "digest",
+                !DigestIdentity.isWellFormed(identity.id)
+                    || logins.contains(where: { $0.secret == Array(identity.id.utf8) })
+            {
+                throw noHash
             }
             var permissions: Permissions = []
             for letter in entry[entry.index(after: last)...] {
@@ -17,8 +32,7 @@ package enum ACLText {
                 }
                 permissions.insert(known.permission)
             }
-            let id = entry[entry.index(after: first)..<last]
-            list.append(ACL(permissions, for: Identity(scheme: String(entry[..<first]), id: String(id))))
+            list.append(ACL(permissions, for: identity))
         }
         return list
     }
@@ -29,8 +43,9 @@ package enum ACLText {
     }
 
     /// Parses an ACL from a command-line argument, and reports mistakes as a usage error.
-    static func parse(argument: String) throws(UsageError) -> [ACL] {
-        do { return try parse(argument) } catch {
+    static func parse(argument: String, logins: [Credential]) throws(UsageError) -> [ACL] {
+        do { return try parse(argument, logins: logins) } catch {
+            guard error != noHash else { throw UsageError(DigestIdentity.requirement) }
             throw UsageError("an ACL must look like SCHEME:ID:PERMISSIONS[,…], with permissions out of cdrwa")
         }
     }

@@ -41,6 +41,7 @@ struct HistoryFile: Sendable {
 
     private static let readLimit: off_t = 1 << 20
 
-    /// Whether a line may be saved. Lines with `addauth` may not, because they contain credentials.
-    static func isSafe(_ line: String) -> Bool { !line.contains("addauth") }
+    /// Whether a line may be saved. Lines with `addauth` or a `digest` id may not, because they contain a password or
+    /// its hash.
+    static func isSafe(_ line: String) -> Bool { !line.contains("addauth") && !line.contains("digest:") }
 }

@@ -95,7 +95,9 @@ extension ShellSession {
 
     private func addAuth(_ arguments: ShellArguments) async throws {
         let secret = Array(ByteText.readable(arguments.positional[1]).utf8)
-        try await connected().authenticate(Credential(scheme: arguments.positional[0], secret: secret))
+        let credential = Credential(scheme: arguments.positional[0], secret: secret)
+        try await connected().authenticate(credential)
+        addedCredentials.insert(credential)
     }
 
     private func whoAmI() async throws {

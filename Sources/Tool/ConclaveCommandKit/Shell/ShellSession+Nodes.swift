@@ -19,7 +19,8 @@ extension ShellSession {
             throw ShellError(sentence)
         }
         let data = arguments.positional.count > 1 ? ByteText.bytes(arguments.positional[1]) : nil
-        let acl = try arguments.positional.count > 2 ? ACLText.parse(arguments.positional[2]) : unnamedACL
+        let acl =
+            try arguments.positional.count > 2 ? ACLText.parse(arguments.positional[2], logins: logins) : unnamedACL
         let node = try await connected().create(path, data, mode: mode, acl: acl)
         console.errorLine("Created \(node.path)")
     }
@@ -168,7 +169,7 @@ extension ShellSession {
 
     func setACL(_ arguments: ShellArguments) async throws {
         let path = try path(arguments)
-        let acl = try ACLText.parse(arguments.positional[1])
+        let acl = try ACLText.parse(arguments.positional[1], logins: logins)
         let version = try arguments.version()
         let client = try connected()
         guard arguments.has("R") else {

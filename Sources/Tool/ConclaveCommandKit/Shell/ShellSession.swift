@@ -13,12 +13,15 @@ package actor ShellSession {
     package nonisolated let console: Console
     private(set) var server: String
     private let options: ZooKeeperClient.Options
-    /// The ACL for a node that is created without one. If the only credential is a digest, the ACL is open, as in
-    /// `zkCli.sh`.
+    /// The ACL for a node that is created without one. Credentials from the options make it private, as for every other
+    /// command. Those from `addauth` do not, because scripts for `zkCli.sh` expect open nodes.
     var unnamedACL: [ACL] {
-        let isKnown = options.tls != nil || options.credentials.contains { $0.scheme != "digest" && $0.scheme != "ip" }
+        let isKnown = options.tls != nil || options.credentials.contains { $0.scheme != "ip" }
         return isKnown || options.defaultACL != nil ? .clientDefault : .open
     }
+    /// The credentials that were given with `addauth`.
+    var addedCredentials: Set<Credential> = []
+    var logins: [Credential] { options.credentials + addedCredentials }
     private(set) var client: ZooKeeperClient?
     /// The state of the latest session, named as in `zkCli.sh`.
     package private(set) var state = "CLOSED"

@@ -27,8 +27,8 @@ package enum ShellTool: ToolCommand {
 
             With COMMAND, the shell runs that command and exits.
 
-            As in zkCli.sh, a node that is created without an ACL is open to all clients, even if you authenticate \
-            with a digest. To protect it, give an ACL or set --default-acl.
+            A node that is created without an ACL is private to the identity from the options or the environment. As \
+            in zkCli.sh, the command addauth does not make new nodes private.
 
             'conclave shell help' lists the commands.
             """,

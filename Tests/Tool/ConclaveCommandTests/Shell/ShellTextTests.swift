@@ -82,11 +82,14 @@ struct ShellTextTests {
 
     @Test("ACLs are parsed and printed in the syntax of zkCli.sh, and a malformed ACL is refused")
     func acl() throws {
-        let list = try ACLText.parse("world:anyone:cdrwa,digest:bob:hash=:r,ip:10.0.0.0/8:")
-        #expect(list.map(\.identity.id) == ["anyone", "bob:hash=", "10.0.0.0/8"])
-        #expect(list[1] == ACL(.read, for: Identity(scheme: "digest", id: "bob:hash=")))
+        let hash = "fyVmFCwVbTJYrznoSu1koqYEYF0="
+        let list = try ACLText.parse("world:anyone:cdrwa,digest:bob:\(hash):r,ip:10.0.0.0/8:")
+        #expect(list.map(\.identity.id) == ["anyone", "bob:\(hash)", "10.0.0.0/8"])
+        #expect(list[1] == ACL(.read, for: Identity(scheme: "digest", id: "bob:" + hash)))
         #expect(
-            ACLText.lines(list) == ["'world,'anyone", ": cdrwa", "'digest,'bob:hash=", ": r", "'ip,'10.0.0.0/8", ": "])
+            ACLText.lines(list) == [
+                "'world,'anyone", ": cdrwa", "'digest,'bob:\(hash)", ": r", "'ip,'10.0.0.0/8", ": ",
+            ])
         #expect(throws: ShellError("foo does not have the form scheme:id:perm")) { try ACLText.parse("foo") }
         #expect(throws: ShellError("Unknown perm type: x")) { try ACLText.parse("world:anyone:rx") }
         #expect(throws: ShellError.self) { try ACLText.parse("world:anyone:r,") }

@@ -32,7 +32,9 @@ package enum ACLTool: ToolCommand {
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let root = try arguments.path(at: 1, allowsRoot: true)
-        let list = arguments.action == "set" ? try ACLText.parse(argument: arguments.positional[2]) : nil
+        let logins = try ConnectionOptions.options(arguments, context).credentials
+        let list =
+            arguments.action == "set" ? try ACLText.parse(argument: arguments.positional[2], logins: logins) : nil
         return try await ConnectionOptions.withClient(arguments, context) { client in
             if let list, !arguments.has(recursive) {
                 if try await client.setACL(of: root, to: list).numChildren > 0 {

@@ -6,7 +6,7 @@ import Recipes
 
 /// Hands values of a configuration to a program in any language: writes a file, runs a command, or both.
 struct ValueReceiver: Sendable {
-    private let file: String?
+    private let file: OutputFile?
     private let command: StepCommand?
     private let timeLimit: Duration?
     private let context: ToolContext
@@ -14,7 +14,8 @@ struct ValueReceiver: Sendable {
     /// Returns `nil` if neither a file nor a command is given, in which case values are printed instead.
     init?(_ arguments: Arguments, _ context: ToolContext) throws {
         let grace = try arguments.duration(ConfigTool.grace) ?? LockTool.defaultGrace
-        file = arguments.text(ConfigTool.output)
+        let node = try arguments.path(at: 1, allowsRoot: true)
+        file = arguments.text(ConfigTool.output).map { OutputFile($0, for: node) }
         command = arguments.command.map { StepCommand(words: $0, grace: grace, context: context) }
         timeLimit = try arguments.positiveDuration(ConfigTool.timeLimit)
         self.context = context
@@ -23,7 +24,9 @@ struct ValueReceiver: Sendable {
         }
         guard file != nil || command != nil else { return nil }
         if arguments.has(ConfigTool.json) { throw UsageError("--json works only without --output and COMMAND") }
-        if file == "" || file == "-" { throw UsageError("--output needs the name of a file; leave it out to print") }
+        if file?.name == "" || file?.name == "-" {
+            throw UsageError("--output needs the name of a file; leave it out to print")
+        }
         if let command { try ProgramPath.check(command.words, along: context.environment["PATH"]) }
     }
 
@@ -32,13 +35,7 @@ struct ValueReceiver: Sendable {
     /// - Returns: `false` if the command failed.
     /// - Throws: If the file cannot be written, in which case the file is unchanged.
     func take(_ revision: ConfigurationRevision<[UInt8]>, on client: ZooKeeperClient) async throws -> Bool {
-        if let file {
-            do {
-                try AtomicFile.write(revision.value, to: file)
-            } catch {
-                throw ToolFailure("cannot write \(file): \(error.errno == .invalid ? error.call : "\(error)")")
-            }
-        }
+        try await file?.write(revision.value, on: client)
         guard let command else { return true }
         var environment = context.environment
         environment["CONCLAVE_VERSION"] = "\(revision.version)"

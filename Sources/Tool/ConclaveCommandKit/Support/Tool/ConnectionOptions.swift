@@ -67,7 +67,7 @@ package enum ConnectionOptions {
         options.instruments = notices(arguments, context)
         options.tls = tls(arguments, context)
         if let list = arguments.text(defaultACL) ?? context.environment["CONCLAVE_DEFAULT_ACL"] {
-            options.defaultACL = try ACLText.parse(argument: list)
+            options.defaultACL = try ACLText.parse(argument: list, logins: options.credentials)
         }
         return options
     }

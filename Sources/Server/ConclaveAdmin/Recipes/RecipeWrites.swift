@@ -93,6 +93,9 @@ enum RecipeWrites {
         guard let path = root.path, let stat = root.stat, let history = root[ConfigurationChild.history],
             let entry = history.child(VersionName(version).text.utf8), let size = entry.stat?.dataLength
         else { throw HTTPError(404, "the history has no version \(version) that you may read") }
+        guard entry.stat?.version == 0 else {
+            throw HTTPError(409, "the entry of version \(version) was altered after its publication")
+        }
         guard size <= HTTPLimits.data.value else {
             throw HTTPError(413, "the value is too large for the console; use 'conclave config rollback'")
         }

@@ -54,8 +54,10 @@ struct HistoryRuleTests {
                 var client = clients[writer]
                 switch random.next() % 4 {
                 case 0:
-                    try await SharedConfiguration<[UInt8]>(client, at: "/c").publish([step])
+                    try await client.setData(at: "/c", to: [step])
                     continue
+                case 2 where limit > 0:
+                    try await SharedConfiguration<[UInt8]>(client, at: "/c").publish([step])
                 case 1 where limit > 0:
                     let target = "/console/set?path=/c&version=\(old.stat.version)"
                     #expect(try admin.ask(target, as: WatchedServer.anna, body: [step]).status == 200)
@@ -141,6 +143,21 @@ struct HistoryRuleTests {
             }
             #expect(recorded > 5 && restored > 1)
             for client in clients { await client.close() }
+        }
+    }
+
+    @Test("The console marks an entry that was written after its creation, and refuses to restore it")
+    func alteredEntry() async throws {
+        try await WatchedServer.run { admin in
+            try await withZooKeeperClient(connectedTo: admin.server.connectString) { client in
+                let setting = SharedConfiguration<[UInt8]>(client, at: "/c", options: .init(historyLimit: 9))
+                for byte in UInt8(1)...2 { try await setting.publish([byte]) }
+                try await client.setData(at: "/c/history/0000000000", to: [9])
+                let target = "/console/rollback?path=/c&version=1&to=0"
+                #expect(try admin.ask(target, as: WatchedServer.anna, body: []).status == 409)
+                #expect(try admin.ask("/console/recipes?path=/c", as: WatchedServer.anna).text.contains("altered"))
+                #expect(try await setting.current()?.value == [2])
+            }
         }
     }
 

@@ -6,11 +6,17 @@ import RecipeLayouts
 enum ValueCards {
     static func configuration(_ card: RecipeCard, _ content: inout CardContent) {
         guard let stat = card.root.stat else { return }
+        // A gate whose node has been edited could not be opened, so its card offers no action.
+        guard !RecipeMarks.isGate(card.root.preview, stat) else {
+            content.say("This is a closed gate.", .wait)
+            return content.facts(["Data": .data(of: card.root), "Closed": .time(stat.ctime)])
+        }
         let (root, history) = (card.root, card.root[ConfigurationChild.history])
         let mayPublish = card.mayChange && root.may(.write) && history?.may(.create) != false
         let own = RecipeWrites.arguments(naming: root)
         if card.recipe.kind == .value {
-            content.say("A value, a closed gate, or a recipe that nobody uses now: the node does not tell which.")
+            let gate = RecipeMarks.mayBeGate(root.preview, stat) ? ", a closed gate," : ""
+            content.say("A value\(gate) or a recipe that nobody uses now: the node does not tell which.")
         }
         content.say("Version \(stat.version) is in force", .soft, mayPublish ? .action("edit", "Edit", own) : .empty)
         content.facts(["Value": .data(of: root), "Written": .time(stat.mtime)])
@@ -28,7 +34,8 @@ enum ValueCards {
             let cells: [RecipeCell] = [.number(version).linking(node), .data(of: node), .since(entry.since)]
             guard let path = node.path, let version, version != stat.version else { return cells }
             let (values, form): (JSONObject, JSONObject) = (own.adding(["to": version]), ["entry": path.text])
-            let rollback: RecipeCell = mayPublish ? .action("rollback", "Roll back", values, form: form) : .empty
+            var rollback: RecipeCell = mayPublish ? .action("rollback", "Roll back", values, form: form) : .empty
+            if (node.stat?.version ?? 0) != 0 { rollback = .tag("altered", .bad) }
             return cells + [.action("compare", "Compare", values, form: form), rollback]
         }
         content.table(["Version", "Value", "Age", "", ""], revisions, in: history)

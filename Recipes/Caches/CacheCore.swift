@@ -70,6 +70,14 @@ final class CacheCore: Sendable {
     /// Makes ``waitUntilFilled(timeout:)`` throw until the initial load completes, without ending the cache.
     func failWaiters(_ error: ZooKeeperError) { filled.fire(.ended(error)) }
 
+    /// Gives all present and future subscribers a change without content, for an owner that stores the content itself.
+    func signalChange() {
+        let stat = Stat(
+            czxid: .zero, mzxid: .zero, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0,
+            ephemeralOwner: .none, dataLength: 0, numChildren: 0, pzxid: .zero)
+        apply([.changed(CachedNode(path: path, bytes: [], stat: stat))])
+    }
+
     /// Applies changes from the ``CacheMachine`` to the content, and passes them to all subscribers.
     func apply(_ changes: [CacheChange]) {
         guard !changes.isEmpty else { return }
@@ -113,6 +121,9 @@ final class CacheCore: Sendable {
             return state.nextSubscriber
         }
     }
+
+    /// Whether every subscriber has taken all changes of nodes.
+    var isDelivered: Bool { state.withLock { $0.subscribers.values.allSatisfy { $0.changes.count == 0 } } }
 
     func unsubscribe(_ subscriber: UInt64) { state.withLock { _ = $0.subscribers.removeValue(forKey: subscriber) } }
 

@@ -12,12 +12,6 @@ struct CacheDriver: ~Copyable {
         case oneShot
     }
 
-    /// How long a cache with ``onRefusal`` trusts a one-shot watch. If the node changes while the client may not read
-    /// it, the server discards the watch without sending an event.
-    private static let watchLifetime = Duration.seconds(30)
-    /// The first and the longest pause after a read that the node's ACL has refused.
-    private static let (firstPause, longestPause) = (Duration.milliseconds(250), Duration.seconds(8))
-
     private var client: ZooKeeperClient
     private let core: CacheCore
     private let limits: CacheLimits
@@ -28,15 +22,10 @@ struct CacheDriver: ~Copyable {
     /// Whether the persistent watch is armed; it outlives connections.
     private var isWatching = false
     private var hasOverflowed = false
-    /// If this is set, `noAuth` does not end the cache. The driver passes the error here and retries, and it also
-    /// renews its one-shot watches regularly.
-    private let onRefusal: (@Sendable (ZooKeeperError) -> Void)?
 
     private init(
-        client: ZooKeeperClient, core: CacheCore, scope: CacheMachine.Scope, limits: CacheLimits, watchMode: WatchMode,
-        onRefusal: (@Sendable (ZooKeeperError) -> Void)?
+        client: ZooKeeperClient, core: CacheCore, scope: CacheMachine.Scope, limits: CacheLimits, watchMode: WatchMode
     ) {
-        self.onRefusal = onRefusal
         self.client = client
         self.core = core
         self.limits = limits
@@ -49,12 +38,11 @@ struct CacheDriver: ~Copyable {
     /// Starts the driver in a task, which runs until it is cancelled or no further session follows.
     static func start(
         _ sessions: any SessionSource, _ core: CacheCore, _ scope: CacheMachine.Scope, _ limits: CacheLimits,
-        watchMode: WatchMode = .persistent, onRefusal: (@Sendable (ZooKeeperError) -> Void)? = nil
+        watchMode: WatchMode = .persistent
     ) -> Task<Void, Never> {
         let client = sessions.session
         return Task.detached(executorPreference: client.runtime.executor) {
-            var driver = CacheDriver(
-                client: client, core: core, scope: scope, limits: limits, watchMode: watchMode, onRefusal: onRefusal)
+            var driver = CacheDriver(client: client, core: core, scope: scope, limits: limits, watchMode: watchMode)
             var error = await driver.run()
             while error != nil, let next = sessions.successor(of: driver.client, for: core.path) {
                 driver.resume(with: next)
@@ -93,22 +81,14 @@ struct CacheDriver: ~Copyable {
             // Read nothing until the task above observes the session's state, or a disconnection could leave data stale
             // unnoticed. The wait throws only on cancellation.
             guard (try? await isObserving.wait()) != nil else { return nil }
-            var pause = Self.firstPause
             while true {
                 do throws(ZooKeeperError) {
                     if !isWatching { try await watch(&group) }
                     try await follow(&group)
                 } catch {
                     if error.code == .cancelled { return nil }
-                    if core.status == .current { pause = Self.firstPause }
                     perform(.disconnected)
                     switch error.code {
-                    case .noAuth where onRefusal != nil:
-                        client.report(error, of: "cache", at: core.path, "the node will be read again")
-                        onRefusal?(error)
-                        // The sleep throws only on cancellation.
-                        guard (try? await client.runtime.sleep(for: pause)) != nil else { return nil }
-                        pause = min(pause * 2, Self.longestPause)
                     case .noWatcher, .throttled:
                         // The watch was removed, or its event buffer overflowed, so set the watch again.
                         client.report(error, of: "cache", at: core.path, "the cache reads all nodes again")
@@ -250,14 +230,10 @@ struct CacheDriver: ~Copyable {
 
     /// Forwards a one-shot watch's event to the inbox. The watch survives reconnections, and ends with the session.
     private func wait(for watch: Watch, _ key: CacheInbox.WatchKey, _ group: inout DiscardingTaskGroup) {
-        let (inbox, runtime, renews) = (inbox, client.runtime, onRefusal != nil)
+        let inbox = inbox
         group.addTask {
             do throws(ZooKeeperError) {
-                if renews {
-                    try await watch.waitUntilFired(atMost: Self.watchLifetime, on: runtime)
-                } else {
-                    _ = try await watch.fired()
-                }
+                _ = try await watch.fired()
                 inbox.disarm(key)
                 inbox.notice(key.path.text)
             } catch {
@@ -266,21 +242,6 @@ struct CacheDriver: ~Copyable {
                 // the cache has ended, which `run` handles.
                 if error.code == .noWatcher { inbox.notice(key.path.text) }
             }
-        }
-    }
-}
-
-extension Watch {
-    /// Waits like `fired()`, but also returns when the time has passed.
-    fileprivate func waitUntilFired(atMost limit: Duration, on runtime: any ClientRuntime) async throws(ZooKeeperError)
-    {
-        do throws(ZooKeeperError) {
-            _ = try await Deadline(after: limit, on: runtime).limit {
-                (_: Expiry) async throws(ZooKeeperError) -> WatchEvent in try await self.fired()
-            }
-        } catch {
-            // The deadline ends the wait by cancelling it.
-            if error.code != .cancelled || Task.isCancelled { throw error }
         }
     }
 }

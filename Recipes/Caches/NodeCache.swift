@@ -30,12 +30,6 @@ public final class NodeCache: Sendable {
         task = CacheDriver.start(client, core, .node, CacheLimits(), watchMode: .oneShot)
     }
 
-    /// Starts a cache that outlasts a time in which the client may not read the node; see ``CacheDriver/onRefusal``.
-    init(_ client: any SessionSource, at path: String, onRefusal: @escaping @Sendable (ZooKeeperError) -> Void) {
-        core = CacheCore(path: path, of: client)
-        task = CacheDriver.start(client, core, .node, CacheLimits(), watchMode: .oneShot, onRefusal: onRefusal)
-    }
-
     deinit { task.cancel() }
 
     /// The node as it was last read; `nil` if there was none, or before the first reading.

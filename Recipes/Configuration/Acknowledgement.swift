@@ -1,5 +1,5 @@
+import ConclaveClient
 public import ConclaveCore
-import RecipeLayouts
 
 /// A subscriber's report that it has applied or refused a revision.
 ///
@@ -14,24 +14,53 @@ public struct ConfigurationAcknowledgement: Hashable, Sendable {
     public let zxid: Zxid
     /// Why the subscriber refused the revision; `nil` if it applied the revision.
     public let refusal: String?
+}
 
-    init(subscriber: String, version: Int32, zxid: Zxid, refusal: String?) {
-        self.subscriber = subscriber
-        self.version = version
-        self.zxid = zxid
-        self.refusal = refusal
+/// Keeps a subscriber's latest acknowledgement in its ephemeral node.
+struct Acknowledger<Value: ConfigurationValue> {
+    private let shared: SharedConfiguration<Value>
+    private let node: String
+    private var answer: [UInt8]?
+    /// The session whose node holds the answer.
+    private var session: SessionID?
+
+    init(_ subscriber: String, of shared: SharedConfiguration<Value>) throws(ZooKeeperError) {
+        guard NodeName(subscriber).isPossible else {
+            let message = "a subscriber's name must not contain a slash"
+            throw ZooKeeperError(.badArguments, path: shared.path, message: message)
+        }
+        (self.shared, node) = (shared, NodePath.text(of: subscriber, below: shared.appliedPath))
     }
 
-    /// Parses the data of a subscriber's node; returns `nil` if it is not an acknowledgement.
-    init?(subscriber: String, bytes: [UInt8]) {
-        guard let record = RecipeRecords.Acknowledgement(bytes) else { return nil }
-        self.init(subscriber: subscriber, version: record.version, zxid: record.zxid, refusal: record.refusal)
+    /// Sets the answer that ``store()`` writes.
+    mutating func note(version: Int32, zxid: Zxid, refusal: String?) {
+        let verdict = refusal.map { "refused " + $0.asRefusal } ?? "applied"
+        let new = Array("\(version) \(String(UInt64(bitPattern: zxid.rawValue), radix: 16)) \(verdict)".utf8)
+        if new != answer { (answer, session) = (new, nil) }
     }
 
-    var bytes: [UInt8] {
-        let place = "\(version) \(String(UInt64(bitPattern: zxid.rawValue), radix: 16))"
-        guard let refusal else { return Array("\(place) applied".utf8) }
-        let line = refusal.map { $0.isNewline ? " " : $0 }
-        return Array("\(place) refused \(String(line).prefix(bytes: RecipeLimits.refusalReason.value))".utf8)
+    /// Writes the answer, unless the current session has already done so.
+    mutating func store() async throws(ZooKeeperError) {
+        guard let answer, session != shared.client.sessionID else { return }
+        session = try await Attempt.run(shared.sessions, at: node, acl: shared.acl, afterLoss: .restarts) {
+            attempt throws(ZooKeeperError) in
+            do throws(ZooKeeperError) {
+                try await attempt.claim(answer, makesAncestors: false) { .laterWins($0) }
+            } catch {
+                // A deleted value needs no answer, and must not return with this subscriber's ACL.
+                guard error.code == .noNode else { throw error }
+            }
+            return attempt.client.sessionID
+        }
+    }
+
+    /// Removes the node in the background.
+    mutating func withdraw() { if answer.take() != nil { shared.client.removeIfOwned(node) } }
+}
+
+extension String {
+    /// The text as one line that fits the limit of a stored reason.
+    var asRefusal: String {
+        String(String(map { $0.isNewline ? " " : $0 }).prefix(bytes: RecipeLimits.refusalReason.value))
     }
 }

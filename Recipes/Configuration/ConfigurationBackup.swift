@@ -182,12 +182,3 @@ final class ConfigurationBackup: Sendable {
             version: version, zxid: Zxid(rawValue: zxid), writtenMilliseconds: milliseconds, bytes: bytes)
     }
 }
-
-extension ConfigurationBackup.Content {
-    /// Describes a revision with the bytes that its node holds, which may have fields that the value lacks.
-    init<Value>(_ revision: ConfigurationRevision<Value>, bytes: [UInt8]) {
-        self.init(
-            version: revision.version, zxid: revision.zxid, writtenMilliseconds: revision.writtenMilliseconds,
-            bytes: bytes)
-    }
-}

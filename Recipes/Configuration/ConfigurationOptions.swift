@@ -14,11 +14,10 @@
 /// try await kept.rollBack(to: 41)  // a new revision with the old value
 /// ```
 public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
-    /// How many revisions are kept for rollback, including the current one. The maximum is 10,000, and the default of 0
-    /// keeps no history.
+    /// How many revisions are kept for rollback, including the current one. The maximum is 10,000. The default of 0
+    /// begins no history, but continues an existing one with the last number that a publisher has given.
     ///
-    /// The history stores the last number that a publisher has given, for the tool and the console. A publisher also
-    /// records the value that it replaces, if that is missing. The entries get the ACL of the value's node.
+    /// A publisher also records the value that it replaces, if that is missing. The entries get the ACL of the value.
     public var historyLimit: Int
     /// The file in which to store the newest valid revision; `nil` for none. ``SharedConfiguration/lastKnownGood``
     /// returns the stored revision until one has been read from a server.

@@ -22,17 +22,15 @@ public struct ConfigurationRevision<Value: ConfigurationValue>: Sendable {
     /// Whether this revision comes from the backup file. If so, the servers may hold a different revision.
     public let isFromBackup: Bool
 
+    /// What an update sequence has not delivered since its previous element.
+    typealias Missed = (skipped: Int, invalid: Int, recreated: Bool)
+
     init(
-        value: Value, version: Int32, zxid: Zxid, writtenMilliseconds: Int64, skipped: Int = 0, invalid: Int = 0,
-        recreated: Bool = false, isFromBackup: Bool = false
+        value: Value, version: Int32, zxid: Zxid, writtenMilliseconds: Int64, missed: Missed = (0, 0, false),
+        isFromBackup: Bool = false
     ) {
-        self.value = value
-        self.version = version
-        self.zxid = zxid
-        self.writtenMilliseconds = writtenMilliseconds
-        self.skipped = skipped
-        self.invalid = invalid
-        self.recreated = recreated
+        (self.value, self.version, self.zxid, self.writtenMilliseconds) = (value, version, zxid, writtenMilliseconds)
+        (skipped, invalid, recreated) = missed
         self.isFromBackup = isFromBackup
     }
 }

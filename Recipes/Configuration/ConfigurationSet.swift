@@ -17,7 +17,7 @@ import RecipeLayouts
 ///   succeeds and the other retries. A snapshot never mixes versions.
 /// - **Layout**: the nodes `<path>/<number in ten digits>/<key>` hold a version. The data of `<path>`, called the
 ///   pointer, names the current version. One transaction creates a new version and switches the pointer.
-/// - **Rollback** switches the pointer back with one write, whatever the size of the version.
+/// - **Rollback** switches the pointer back with one write.
 /// - **Cancellation**: a cancelled publication has an unknown outcome.
 /// - **Lost connections**: readers wait for the next connection, and publishers throw.
 /// - **Session loss**: all calls throw; with an `EnsembleClient` readers continue on the next session.
@@ -48,13 +48,11 @@ public struct ConfigurationSet: Sendable {
     }
 
     /// Reads all values of the current version; `nil` if nothing has been published.
-    public func current() async throws(ZooKeeperError) -> ConfigurationSnapshot? {
-        try await current(consistency: .sequential)
-    }
-
-    /// Reads the current version, like ``current()``. With `.latest`, the result reflects every version that any client
-    /// published before the call.
-    public func current(consistency: ReadConsistency) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
+    ///
+    /// - Parameter consistency: with `.latest`, the result reflects every version that was published before the call.
+    public func current(consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+        -> ConfigurationSnapshot?
+    {
         try await Attempt.run(sessions, at: path, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
             if consistency == .latest {
                 try await attempt.repeating { () throws(ZooKeeperError) in try await attempt.client.sync(path) }
@@ -74,22 +72,20 @@ public struct ConfigurationSet: Sendable {
             let current = try await current()
             var draft = ConfigurationDraft(content: current?.content ?? [:])
             try change(&draft)
-            guard let new = try await publish(draft.content, over: current) else { continue }
-            for (key, error) in draft.losses.sorted(by: { $0.key < $1.key }) {
-                client.report(
-                    error, of: "configuration", at: path,
-                    "version \(new.number) replaces the key \(key.text) entirely, which drops stored fields")
-            }
-            return new
+            if let new = try await publish(draft.content, over: current) { return new }
         }
     }
 
     /// Makes an earlier version current again, atomically for all keys.
     ///
-    /// - Throws: `noNode` if that version is not kept any more.
-    /// - Cost: one request.
+    /// - Throws: `noNode` if that version is not kept any more, or `dataInconsistency` if one of its values was written
+    ///   after its creation.
+    /// - Cost: one request more than reading the version.
     public func rollBack(to number: Int) async throws(ZooKeeperError) {
         let version = name(of: number)
+        for (key, value) in try await nodes(of: number, client) ?? [] {
+            try RevisionWrite.requireUnaltered(value.stat, at: NodePath.text(of: key, below: node(version)))
+        }
         try await client.transaction([.check(node(version)), .setData(path, Array(version.utf8))])
     }
 
@@ -124,7 +120,8 @@ public struct ConfigurationSet: Sendable {
             guard let number = number(of: String(decoding: pointer.bytes, as: UTF8.self)) else {
                 throw ZooKeeperError(.dataInconsistency, path: path, message: "the node's data names no version")
             }
-            if let content = try await content(of: number, attempt.client) {
+            if let nodes = try await nodes(of: number, attempt.client) {
+                let content = Dictionary(nodes.map { (NodeName($0.key), $0.value.bytes) }) { first, _ in first }
                 return ConfigurationSnapshot(number: number, pointer: pointer.stat, content: content)
             }
             vanished += 1
@@ -137,9 +134,9 @@ public struct ConfigurationSet: Sendable {
     }
 
     /// Reads all values of a version; returns `nil` if the version was removed before or during the reads.
-    private func content(
+    private func nodes(
         of number: Int, _ client: ZooKeeperClient
-    ) async throws(ZooKeeperError) -> [NodeName: [UInt8]]? {
+    ) async throws(ZooKeeperError) -> [(key: String, value: NodeData)]? {
         let version = node(name(of: number))
         let keys: [String]
         do {
@@ -147,12 +144,8 @@ public struct ConfigurationSet: Sendable {
         } catch let error where error.code == .noNode {
             return nil
         }
-        var content: [NodeName: [UInt8]] = [:]
-        for (key, node) in zip(keys, try await client.dataOfMany(keys.map { NodePath.text(of: $0, below: version) })) {
-            guard let node else { return nil }
-            content[NodeName(key)] = node.bytes
-        }
-        return content
+        let nodes = try await client.dataOfMany(keys.map { NodePath.text(of: $0, below: version) }).compactMap { $0 }
+        return nodes.count == keys.count ? zip(keys, nodes).map { ($0, $1) } : nil
     }
 
     // MARK: - Publishing
@@ -178,9 +171,8 @@ public struct ConfigurationSet: Sendable {
         let number = max(known.first ?? -1, current?.number ?? -1) + 1
         let name = name(of: number)
         let version = node(name)
-        var write: [WriteOperation] = [
-            .setData(path, Array(name.utf8), version: pointerVersion), .create(version, [], acl: acl),
-        ]
+        var write = WriteOperation.replacing(path, by: Array(name.utf8), atVersion: pointerVersion)
+        write.append(.create(version, [], acl: acl))
         for (key, bytes) in content.sorted(by: { $0.key < $1.key }) {
             write.append(.create(NodePath.text(of: key.text, below: version), bytes, acl: acl))
         }
@@ -212,12 +204,14 @@ public struct ConfigurationSet: Sendable {
     /// Removes a version atomically, unless it is the current one.
     ///
     /// The transaction checks the pointer node's version, so that it cannot race with a rollback to the removed
-    /// version. If the pointer has moved, the removal is left to the next publication.
+    /// version. If the pointer has moved or cannot be checked, the removal is left to the next publication.
     func remove(_ number: Int) async throws(ZooKeeperError) {
         let (name, version) = (name(of: number), node(name(of: number)))
         do {
             let pointer = try await client.data(at: path)
-            guard !pointer.bytes.elementsEqual(name.utf8) else { return }
+            guard !pointer.bytes.elementsEqual(name.utf8), pointer.stat.version != WriteOperation.anyVersion else {
+                return
+            }
             let keys = try await client.children(of: version).names
             try await client.transaction(
                 [.check(path, version: pointer.stat.version)]

@@ -42,8 +42,6 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
 /// An editable version of a ``ConfigurationSet`` that has not been published yet.
 public struct ConfigurationDraft: Sendable {
     var content: [NodeName: [UInt8]]
-    /// The keys whose stored JSON fields `set` has dropped, each with the reason why the stored value did not decode.
-    var losses: [NodeName: any Error] = [:]
 
     /// The values as bytes, by key; see ``ConfigurationSnapshot/values``.
     public var values: [String: [UInt8]] {
@@ -56,9 +54,8 @@ public struct ConfigurationDraft: Sendable {
 
     /// Sets one value.
     ///
-    /// If the key holds a value of this type, JSON fields that the type does not know are kept, as in
-    /// ``SharedConfiguration/update(_:)``. To drop them, remove the key first. A stored value that does not decode as
-    /// this type is replaced entirely, and publishing the draft reports a warning if that drops JSON fields.
+    /// JSON fields that the type does not know are kept, as in ``SharedConfiguration/publish(_:expecting:)``. If that
+    /// is impossible, the call throws ``InvalidConfiguration``. To drop such fields, remove the key first.
     public mutating func set<Value: ConfigurationValue>(_ key: String, to value: Value) throws {
         try set(key, to: value, coding: .configuration)
     }
@@ -70,22 +67,7 @@ public struct ConfigurationDraft: Sendable {
     }
 
     private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
-        let name = NodeName(key)
-        guard let stored = content[name] else {
-            content[name] = try coding.bytes(value)
-            return
-        }
-        switch Result(catching: { try coding.value(stored) }) {
-        case .success(let old):
-            content[name] = try coding.encode(
-                value, replacing: coding.bytes(old), storedAs: stored, in: "the key \(key)")
-        case .failure(let error):
-            // The data may be a newer version of this type, or another type whose fields would not belong here.
-            let bytes = try coding.bytes(value)
-            content[name] = bytes
-            guard let before = JSONTree(stored), let after = JSONTree(bytes), case .object = after else { return }
-            if UnknownFields.exist(in: before, known: after) { losses[name] = error }
-        }
+        content[NodeName(key)] = try coding.bytes(publishing: value, over: content[NodeName(key)], in: "the key \(key)")
     }
 
     /// Removes a key.
@@ -109,33 +91,23 @@ extension ConfigurationSet {
 
     /// The sequence behind ``ConfigurationSet/updates``.
     public struct Updates: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = ConfigurationSnapshot
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
-
         let set: ConfigurationSet
 
         /// Creates an iterator that starts with the current snapshot.
         public func makeAsyncIterator() -> AsyncIterator {
-            let pointer = SharedConfiguration<[UInt8]>(set.sessions, at: set.path)
-            return AsyncIterator(set: set, pointers: pointer.updates.makeAsyncIterator())
+            AsyncIterator(set: set, pointer: NodeFollower(of: set.path, from: set.sessions))
         }
 
         /// An iterator over the snapshots of a configuration set.
         public struct AsyncIterator: AsyncIteratorProtocol {
             let set: ConfigurationSet
-            var pointers: SharedConfiguration<[UInt8]>.Updates.AsyncIterator
-            private var last: ConfigurationSnapshot?
-
-            init(set: ConfigurationSet, pointers: SharedConfiguration<[UInt8]>.Updates.AsyncIterator) {
-                self.set = set
-                self.pointers = pointers
-            }
+            let pointer: NodeFollower
+            var last: ConfigurationSnapshot?
 
             /// The next snapshot; `nil` once the task was cancelled.
             public mutating func next() async throws(ZooKeeperError) -> ConfigurationSnapshot? {
-                while try await pointers.next() != nil {
+                while let read = try await pointer.next() {
+                    guard read != nil else { continue }
                     let current: ConfigurationSnapshot?
                     do {
                         current = try await set.current()

@@ -8,6 +8,7 @@ import Synchronization
 /// let limits = LiveConfiguration(ensemble, at: "/config/limits", default: Limits(rate: 100))
 /// try await limits.ready(timeout: .seconds(2))
 /// print(limits.value.rate)
+/// for try await new in limits.values { print(new.rate) }
 /// ```
 ///
 /// - **Default**: ``value`` is the default until something is published, and again after the node is deleted. A field
@@ -21,11 +22,9 @@ import Synchronization
 /// - **Access control**: while the client may not read the node, ``value`` stays and the setting warns and retries. The
 ///   server sends no notification in that time, so noticing the refusal or a missed change can take 30 s.
 /// - **Closing**: the setting stops following on ``close()``, or when its last reference is released.
-/// - **Cost**: the same as a ``NodeCache``, and one read every 30 s. Reading takes a lock and sends no request.
+/// - **Cost**: one request for each revision, and one every 30 s. Reading takes a lock and sends no request.
 public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
-    /// A handle for the same node, with which to publish, roll back or subscribe.
-    ///
-    /// It completes stored values from the default, and uses the same validation and history. It has no backup file.
+    /// A handle for the same node, with the same default and options, with which to publish or roll back.
     public let shared: SharedConfiguration<Value>
 
     @usableFromInline let storage: LiveValue<Value>
@@ -38,40 +37,17 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - client: the session that reads and publishes.
     ///   - path: the node; it need not exist.
     ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
+    ///   - name: makes the setting a named replica, which can take part in a trial and answers each revision like
+    ///     ``SharedConfiguration/follow(as:_:)``. If an answer cannot be stored, the setting warns and keeps following.
+    ///     The name must be unique and have no slashes. A later replica with the same name takes it over.
     ///   - options: history, backup file and validation. If the node is missing, the backup file is renamed to
     ///     end in `.deleted`.
-    ///   - acl: the access control list of the nodes that publishing creates.
-    public convenience init(
-        _ client: any SessionSource, at path: String, default fallback: Value,
-        options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
-    ) {
-        self.init(client, at: path, default: fallback, name: nil, options: options, acl: acl)
-    }
-
-    /// Starts following a node as a named replica, which answers each revision and can take part in a trial.
-    ///
-    /// The answers are those of ``SharedConfiguration/follow(as:_:)``. If one cannot be stored, the setting warns and
-    /// keeps following. During a trial on this replica, ``value`` is the candidate, and ``revision`` the stored revision.
-    ///
-    /// - Parameters:
-    ///   - client: the session that reads and publishes.
-    ///   - path: the node; it need not exist.
-    ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
-    ///   - name: a unique name without slashes, such as the host's. A later replica with the same name takes it over.
-    ///   - options: history, backup file and validation.
     ///   - acl: the access control list of the nodes that answering and publishing create. A trial's publisher must be
     ///     allowed to read them.
-    /// - Cost: five requests more for each revision than without a name, and one more every 30 s.
-    public convenience init(
-        _ client: any SessionSource, at path: String, default fallback: Value, as name: String,
+    /// - Cost: with a name, five requests more for each revision, and one more every 30 s.
+    public init(
+        _ client: any SessionSource, at path: String, default fallback: Value, as name: String? = nil,
         options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
-    ) {
-        self.init(client, at: path, default: fallback, name: name, options: options, acl: acl)
-    }
-
-    private init(
-        _ client: any SessionSource, at path: String, default fallback: Value, name: String?,
-        options: ConfigurationOptions<Value>, acl: [ACL]
     ) {
         var coding = ValueCoding<Value>.configuration
         do {
@@ -80,15 +56,10 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
             client.session.report(
                 error, of: "configuration", at: path, "the default cannot be encoded, so it supplies no missing fields")
         }
-        shared = SharedConfiguration(
-            client, at: path, options: .init(historyLimit: options.historyLimit, validation: options.validation),
-            acl: acl, coding: coding)
-        let follower = LiveFollower(shared, default: fallback, backupFile: options.backupFile)
-        self.follower = follower
+        shared = SharedConfiguration(client, at: path, options: options, acl: acl, coding: coding)
+        follower = LiveFollower(shared, default: fallback)
         storage = follower.value
-        task = Task.detached(executorPreference: client.runtime.executor) {
-            if let name { await follower.run(as: name) } else { await follower.run() }
-        }
+        task = Task.detached(executorPreference: client.runtime.executor) { [follower] in await follower.run(as: name) }
     }
 
     deinit { task.cancel() }
@@ -97,7 +68,16 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     @inlinable
     public var value: Value { storage.current }
 
-    /// The revision that ``value`` comes from, or `nil` while it is the default.
+    /// A sequence that yields ``value``, and then each change of it, including the candidate of a trial and the return
+    /// from that. A loop that falls behind skips to the newest value, and a revision with unchanged data is left out.
+    ///
+    /// The sequence ends when the iterating task is cancelled or the setting is closed, and throws when the session is
+    /// over and no new session follows. It keeps the setting alive, and sends no request.
+    public var values: some AsyncSequence<Value, ZooKeeperError> & Sendable {
+        CacheChanges(core: follower.progress).compactMap { [self] in if case .status = $0 { nil } else { value } }
+    }
+
+    /// The revision that ``value`` comes from outside a trial, or `nil` while it is the default.
     ///
     /// ``ConfigurationRevision/isFromBackup`` tells a revision in the backup file from one that a server has sent.
     public var revision: ConfigurationRevision<Value>? { follower.revision }
@@ -105,14 +85,16 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// How up to date ``value`` is.
     public var status: CacheStatus { follower.progress.status }
 
-    /// Waits until the node has been read for the first time, even if it is missing or invalid.
+    /// Waits until the node has been read for the first time, even if it is missing.
     ///
-    /// If the call throws, ``value`` is still usable. After a timeout, a cancellation or `noAuth`, the setting keeps
-    /// trying.
+    /// If the call throws, ``value`` is still usable, and the setting keeps following as long as it has a session.
     ///
-    /// - Throws: `deadlineExceeded`, `cancelled`, or the error that keeps the setting from following, such as `noAuth`.
+    /// - Throws: `badConfiguration` if the stored value is invalid and neither an earlier revision nor the backup file
+    ///   can replace it; `deadlineExceeded`; `cancelled`; the error that prevents the read, such as `noAuth`.
     public func ready(timeout: Duration? = nil) async throws(ZooKeeperError) {
         try await follower.progress.waitUntilFilled(timeout: timeout)
+        guard let reason = follower.refusalOfAll else { return }
+        throw ZooKeeperError(.badConfiguration, path: shared.path, message: "the stored value is invalid: " + reason)
     }
 
     /// Changes the stored value, or the default if nothing is stored, and publishes the result. Fields that this type

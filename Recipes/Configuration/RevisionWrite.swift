@@ -19,6 +19,12 @@ struct RevisionWrite: Sendable {
         NodePath.text(of: VersionName(version).text, below: history(of: path))
     }
 
+    /// Throws if a recorded node has been written after its creation, which no publisher does.
+    static func requireUnaltered(_ stat: Stat, at path: String) throws(ZooKeeperError) {
+        guard stat.version != 0 else { return }
+        throw ZooKeeperError(.dataInconsistency, path: path, message: "the node was altered after its publication")
+    }
+
     /// Returns the ACL of a new history node, with which every client that may write the value can also record it.
     static func historyACL(for value: [ACL]) -> [ACL] {
         value.map {
@@ -38,9 +44,10 @@ struct RevisionWrite: Sendable {
 
     /// Builds the transaction that records `bytes` as `version`, in place of any entry that this version has.
     ///
-    /// - Parameter step: the operation that gives the value this version, or checks that it has it.
+    /// - Parameter step: gives the value this version, or checks that it has it. It is followed by `checks`.
     init(
-        _ bytes: [UInt8], as version: Int32, of path: String, after step: WriteOperation, entries: [VersionName],
+        _ bytes: [UInt8], as version: Int32, of path: String, after step: WriteOperation, checks: [WriteOperation] = [],
+        entries: [VersionName],
         limit: Int, acl: [ACL] = .clientDefault
     ) {
         let (new, isLarge) = (VersionName(version), bytes.count >= RecipeLimits.largeItem.value)
@@ -48,7 +55,7 @@ struct RevisionWrite: Sendable {
         leftovers = isLarge ? surplus.map { Self.entry($0.version, of: path) } : []
         let deletions = (isLarge ? [] : surplus) + entries.filter { $0 == new }
         operations =
-            [step] + deletions.map { .delete(Self.entry($0.version, of: path)) }
+            [step] + checks + deletions.map { .delete(Self.entry($0.version, of: path)) }
             + [.create(Self.entry(version, of: path), bytes, acl: acl)]
     }
 
@@ -58,13 +65,13 @@ struct RevisionWrite: Sendable {
         limit: Int, acl: [ACL], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
         let old = VersionName(version)
+        let check = WriteOperation.check(path, version: version == WriteOperation.anyVersion ? nil : version)
         let late = replaced.map {
-            Self(
-                $0, as: version, of: path, after: .check(path, version: version), entries: entries, limit: .max,
-                acl: acl)
+            Self($0, as: version, of: path, after: check, entries: entries, limit: .max, acl: acl)
         }
+        let write = WriteOperation.replacing(path, by: bytes, atVersion: version)
         let new = Self(
-            bytes, as: version &+ 1, of: path, after: .setData(path, bytes, version: version),
+            bytes, as: version &+ 1, of: path, after: write[0], checks: Array(write.dropFirst()),
             entries: late == nil || entries.contains(old) ? entries : entries + [old], limit: limit, acl: acl)
         var operations = (late?.operations ?? []) + new.operations
         do throws(ZooKeeperError) {

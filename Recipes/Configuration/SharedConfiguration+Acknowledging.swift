@@ -2,19 +2,6 @@ import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
-/// Subscribers acknowledge revisions in ephemeral nodes below the value, and publishers can read or wait for those
-/// acknowledgements.
-///
-/// ```swift
-/// // every subscriber
-/// try await limits.follow(as: "host-7") { revision in try apply(revision.value) }
-///
-/// // the publisher
-/// let before = try await limits.current()
-/// let new = try await limits.publish(Limits(rate: 100))
-/// let answers = try await limits.answers(to: new, from: 3, timeout: .seconds(30))
-/// if let before, answers.contains(where: { $0.refusal != nil }) { try await limits.rollBack(to: before.version) }
-/// ```
 extension SharedConfiguration {
     /// Applies and acknowledges each new revision until the task is cancelled.
     ///
@@ -33,9 +20,9 @@ extension SharedConfiguration {
     /// }
     /// ```
     ///
-    /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The error's
-    /// description is stored on the servers as the reason, so it should not contain secrets. A revision that fails
-    /// decoding or validation is refused without calling `apply`. Each refusal is also reported as a warning.
+    /// If `apply` throws, the revision is acknowledged as refused, and the call waits for the next one. The reason is
+    /// stored on the servers, with the same text as in the warning that reports each refusal. A revision that fails
+    /// decoding or validation is refused without calling `apply`.
     ///
     /// If an `EnsembleClient` replaces its session, the call stores its last acknowledgement again.
     ///
@@ -71,22 +58,19 @@ extension SharedConfiguration {
     private func follow(
         as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
     ) async throws(ZooKeeperError) {
-        try check(subscriber)
-        var steps = updates.makeAsyncIterator()
-        var answer: ConfigurationAcknowledgement?
+        var (acknowledger, steps) = (try Acknowledger(subscriber, of: self), updates.makeAsyncIterator())
         while let step = try await steps.step() {
             do {
                 try await grace.during(on: client) {
                     switch step {
                     case .revision(let revision):
-                        answer = try await self.answer(of: subscriber, to: revision, grace, apply)
+                        let refusal = try await refusal(of: revision, grace, apply)
+                        acknowledger.note(version: revision.version, zxid: revision.zxid, refusal: refusal)
                     case .invalid(let stat, let error):
-                        answer = ConfigurationAcknowledgement(
-                            subscriber: subscriber, version: stat.version, zxid: stat.mzxid,
-                            refusal: error.descriptionForEvents)
-                    case .newSession: break
+                        acknowledger.note(version: stat.version, zxid: stat.mzxid, refusal: error.descriptionForEvents)
+                    case .unchanged: break
                     }
-                    if let answer { try await grace.unlessCutOff(client) { try await store(answer) } }
+                    try await grace.unlessCutOff(client) { try await acknowledger.store() }
                 }
             } catch {
                 // Any other error is the cancellation with which a shutdown ends the loop.
@@ -96,26 +80,24 @@ extension SharedConfiguration {
         }
     }
 
-    /// Applies a revision and returns the acknowledgement to store. Throws only if cancellation or shutdown interrupted
+    /// Applies a revision, and returns why that has failed. Throws only if cancellation or shutdown interrupted
     /// `apply`.
-    private func answer(
-        of subscriber: String, to revision: ConfigurationRevision<Value>, _ grace: GracefulShutdown,
+    private func refusal(
+        of revision: ConfigurationRevision<Value>, _ grace: GracefulShutdown,
         _ apply: (ConfigurationRevision<Value>) async throws -> Void
-    ) async throws(CancellationError) -> ConfigurationAcknowledgement {
-        var refusal: String?
+    ) async throws(CancellationError) -> String? {
         do {
             try await OverrunWarning(recipe: "configuration", path: path).watch(on: client) {
                 try await apply(revision)
             }
             // A cancelled closure may have applied only a part of the revision.
             try Task.checkCancellation()
+            return nil
         } catch {
             if await grace.isStop(error, on: client) { throw CancellationError() }
-            refusal = String(describing: error)
             report(error, "version \(revision.version) is refused")
+            return error.descriptionForEvents
         }
-        return ConfigurationAcknowledgement(
-            subscriber: subscriber, version: revision.version, zxid: revision.zxid, refusal: refusal)
     }
 
     /// Records that a subscriber has applied or refused a revision. The record lasts until the session ends or the
@@ -127,28 +109,9 @@ extension SharedConfiguration {
     public func acknowledge(
         _ revision: ConfigurationRevision<Value>, as subscriber: String, refusal: String? = nil
     ) async throws(ZooKeeperError) {
-        try check(subscriber)
-        let answer = ConfigurationAcknowledgement(
-            subscriber: subscriber, version: revision.version, zxid: revision.zxid, refusal: refusal)
-        try await store(answer)
-    }
-
-    func check(_ subscriber: String) throws(ZooKeeperError) {
-        guard NodeName(subscriber).isPossible else {
-            throw ZooKeeperError(.badArguments, path: path, message: "a subscriber's name must not contain a slash")
-        }
-    }
-
-    func store(_ answer: ConfigurationAcknowledgement) async throws(ZooKeeperError) {
-        let node = NodePath.text(of: answer.subscriber, below: appliedPath)
-        try await Attempt.run(sessions, at: node, acl: acl, afterLoss: .restarts) { attempt throws(ZooKeeperError) in
-            do throws(ZooKeeperError) {
-                try await attempt.claim(answer.bytes, makesAncestors: false) { .laterWins($0) }
-            } catch {
-                // A deleted value needs no answer, and must not return with this subscriber's ACL.
-                guard error.code == .noNode else { throw error }
-            }
-        }
+        var acknowledger = try Acknowledger(subscriber, of: self)
+        acknowledger.note(version: revision.version, zxid: revision.zxid, refusal: refusal)
+        try await acknowledger.store()
     }
 
     /// Returns the latest acknowledgement of each live subscriber, sorted by name.
@@ -168,10 +131,12 @@ extension SharedConfiguration {
         }
     }
 
-    private func acknowledgement(of subscriber: String, in bytes: [UInt8]) -> ConfigurationAcknowledgement? {
-        if let answer = ConfigurationAcknowledgement(subscriber: subscriber, bytes: bytes) { return answer }
-        report(InvalidConfiguration("its data is not an acknowledgement"), "the subscriber \(subscriber) is ignored")
-        return nil
+    private func acknowledgement(of name: String, in bytes: [UInt8]) -> ConfigurationAcknowledgement? {
+        guard let record = RecipeRecords.Acknowledgement(bytes) else {
+            report(InvalidConfiguration("its data is not an acknowledgement"), "the subscriber \(name) is ignored")
+            return nil
+        }
+        return .init(subscriber: name, version: record.version, zxid: record.zxid, refusal: record.refusal)
     }
 
     /// Waits until `count` subscribers have acknowledged a revision or a newer one.
@@ -213,5 +178,5 @@ extension SharedConfiguration {
         }
     }
 
-    private var appliedPath: String { ConfigurationChild.applied.path(below: path) }
+    var appliedPath: String { ConfigurationChild.applied.path(below: path) }
 }

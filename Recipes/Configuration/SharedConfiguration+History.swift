@@ -3,11 +3,10 @@ import ConclaveCore
 import RecipeLayouts
 
 extension SharedConfiguration {
-    /// Returns the stored revisions, newest first. Any that this client may not read, or that fail decoding or
-    /// validation, are skipped and reported.
+    /// Returns the stored revisions, newest first. Any that this client may not read, that were altered after their
+    /// recording, or that fail decoding or validation, are skipped and reported.
     ///
-    /// Only publishers that set ``ConfigurationOptions/historyLimit`` add to the history. A revision that was recorded
-    /// only when it was replaced has the zxid and the time of that recording.
+    /// A revision that was recorded only when it was replaced has the zxid and the time of that recording.
     ///
     /// - Parameter limit: the maximum number of revisions to read.
     /// - Cost: one request for the names and one for each revision.
@@ -35,6 +34,7 @@ extension SharedConfiguration {
             // A concurrent publication may have pruned the entry.
             guard let node else { continue }
             do {
+                try RevisionWrite.requireUnaltered(node.stat, at: RevisionWrite.entry(name.version, of: path))
                 revisions.append(
                     ConfigurationRevision(
                         value: try value(of: node.bytes), version: name.version, zxid: node.stat.czxid,
@@ -51,8 +51,9 @@ extension SharedConfiguration {
     /// - Parameters:
     ///   - version: the version of the revision to restore.
     ///   - expectation: the state that the node must currently be in.
-    /// - Throws: `noNode` if the history does not have that revision, or the errors of ``publish(_:expecting:)``. The call
-    ///   only warns if the history's ACL names a writer that the value's does not, or refuses the new entry.
+    /// - Throws: `noNode` if the history does not have that revision, `dataInconsistency` if its entry was written
+    ///   after its creation, or the errors of ``publish(_:expecting:)``. The call only warns if the history's ACL names
+    ///   a writer that the value's does not, or refuses the new entry.
     /// - Cost: two round trips more than publishing.
     @discardableResult
     public func rollBack(
@@ -63,17 +64,11 @@ extension SharedConfiguration {
         guard let node else {
             throw ZooKeeperError(.noNode, path: entry, message: "the history has no version \(version)")
         }
+        try RevisionWrite.requireUnaltered(node.stat, at: entry)
         if let warning = await warningAboutOtherWriters(of: [version]) {
-            report(InvalidConfiguration(warning), "version \(version) may have been changed since it was published")
+            report(InvalidConfiguration(warning), "version \(version) may have been replaced since it was published")
         }
-        let value = try value(of: node.bytes)
-        do throws(ZooKeeperError) {
-            return try await publish(value, as: node.bytes, expecting: expectation)
-        } catch {
-            guard error.code == .noAuth, options.historyLimit > 0, error.path != path else { throw error }
-            report(error, "the restored value is not added to the history")
-        }
-        return try await publish(value, as: node.bytes, expecting: expectation, records: false)
+        return try await publish(value(of: node.bytes), as: node.bytes, expecting: expectation, history: .certain)
     }
 
     /// Returns a warning if a client that the value's ACL does not name as a writer may change one of these entries.
@@ -91,15 +86,35 @@ extension SharedConfiguration {
 
     // MARK: - Publishing
 
+    /// What a publisher knows about whether the value has a history.
+    enum History { case absent, possible, certain }
+
+    /// Returns the limit of the value's history, or 0 if it has none.
+    func storedLimit(of known: History, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int {
+        let folder = RevisionWrite.history(of: path)
+        guard known != .absent, let data = try await client.dataIfPresent(at: folder) else { return 0 }
+        if let limit = ConfigurationHistory.limit(in: data.bytes) { return limit }
+        if known == .certain { return ConfigurationHistory.largestLimit }
+        let history = try await client.children(of: folder)
+        guard let newest = history.names.max().flatMap({ VersionName($0) }) else { return 0 }
+        // The data only breaks a tie, and an entry may be closed to this client.
+        let entry = try? await client.dataIfPresent(at: NodePath.text(of: newest.text, below: folder))
+        // The value is read last, so that a concurrent publication cannot make the history seem ahead of it.
+        guard let value = try await client.dataIfPresent(at: path) else { return 0 }
+        let holdsValue = !value.bytes.isEmpty && entry?.bytes == value.bytes
+        return ConfigurationHistory.isHistory(history.stat, newest: newest, of: value.stat, holdsValue: holdsValue)
+            ? ConfigurationHistory.largestLimit : 0
+    }
+
     /// Publishes a revision together with its entry in the history. After a lost connection the outcome is unknown.
     ///
     /// - Returns: a `Stat` whose version, `mzxid` and `mtime` describe the new revision.
     func writeWithHistory(
-        _ bytes: [UInt8], expecting expectation: Expectation, _ client: ZooKeeperClient
+        _ bytes: [UInt8], expecting expectation: Expectation, _ limit: Int, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
         do {
             return try await Attempt.run(client, at: path, acl: acl) { attempt throws(ZooKeeperError) in
-                try await self.write(bytes, expecting: expectation, attempt)
+                try await self.write(bytes, expecting: expectation, limit, attempt)
             }
         } catch let error where error.code == .badArguments {
             throw ZooKeeperError(
@@ -110,16 +125,15 @@ extension SharedConfiguration {
     }
 
     private func write(
-        _ bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
+        _ bytes: [UInt8], expecting expectation: Expectation, _ limit: Int, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
         var conflicts = 0
         while true {
             do throws(ZooKeeperError) {
-                let stat =
-                    expectation == .nothing ? nil : try await replace(with: bytes, expecting: expectation, attempt)
+                let stat = expectation == .nothing ? nil : try await replace(with: bytes, expectation, limit, attempt)
                 if let stat { return stat }
                 if case .version = expectation { throw ZooKeeperError(.noNode, path: path) }
-                return try await writeFirst(bytes, attempt)
+                return try await writeFirst(bytes, limit, attempt)
             } catch {
                 // A conflict means that another publisher has succeeded, so retrying cannot livelock. Only a conflict on
                 // the value itself shows that an expectation is not met.
@@ -132,9 +146,8 @@ extension SharedConfiguration {
         }
     }
 
-    private func writeFirst(_ bytes: [UInt8], _ attempt: Attempt) async throws(ZooKeeperError) -> Stat {
-        let write = RevisionWrite(
-            first: bytes, at: path, limit: options.historyLimit, acl: attempt.client.resolved(acl))
+    private func writeFirst(_ bytes: [UInt8], _ limit: Int, _ attempt: Attempt) async throws(ZooKeeperError) -> Stat {
+        let write = RevisionWrite(first: bytes, at: path, limit: limit, acl: attempt.client.resolved(acl))
         try await Parents.around(path, with: attempt.client, acl: acl) { () async throws(ZooKeeperError) in
             _ = try await attempt.client.transaction(write.operations)
         }
@@ -148,9 +161,9 @@ extension SharedConfiguration {
 
     /// Replaces the value, and records both revisions. Returns `nil` if there is no node.
     private func replace(
-        with bytes: [UInt8], expecting expectation: Expectation, _ attempt: Attempt
+        with bytes: [UInt8], _ expectation: Expectation, _ limit: Int, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat? {
-        let (client, history, limit) = (attempt.client, RevisionWrite.history(of: path), options.historyLimit)
+        let (client, history) = (attempt.client, RevisionWrite.history(of: path))
         // Nothing is cached between publications, because a transaction cannot check that the value's ACL is unchanged.
         var pipeline = Pipeline(client)
         pipeline.sync(path)
@@ -158,9 +171,7 @@ extension SharedConfiguration {
         let (folder, listing) = (pipeline.data(at: history), pipeline.names(below: history))
         await pipeline.send()
         guard let old = try await node.value() else { return nil }
-        guard expectation == .anything || expectation == .version(old.version) else {
-            throw ZooKeeperError(.badVersion, path: path)
-        }
+        try expectation.require(of: old, at: path)
         // A client may be allowed to write a node that it may not read. A lost connection fails the next reply too.
         let listed = (try? await access.value()) ?? []
         let acl = client.copy(of: listed)

@@ -10,16 +10,14 @@ extension SharedConfiguration {
     /// subscribers. After a lost connection, the sequence catches up. It ends when the iterating task is cancelled, and
     /// throws when the session is over and no new session follows.
     ///
+    /// The sequence never yields the candidate of a trial, so a named ``LiveConfiguration`` refuses trials while its
+    /// session subscribes in this way. Use ``LiveConfiguration/values`` there.
+    ///
     /// - Cost: one request for each revision delivered, which also sets the watch.
     public var updates: Updates { Updates(configuration: self) }
 
     /// The sequence behind ``SharedConfiguration/updates``.
     public struct Updates: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = ConfigurationRevision<Value>
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
-
         let configuration: SharedConfiguration
 
         /// Creates an iterator that starts with the current revision.
@@ -28,19 +26,13 @@ extension SharedConfiguration {
         /// An iterator over the revisions of a value.
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let configuration: SharedConfiguration
-            private let following: SessionFollower
+            private let follower: NodeFollower
             private var tracker = RevisionTracker()
-            private var change: Watch?
-            private var skipped = 0
-            private var invalid = 0
-            private var recreated = false
-            /// The `Stat` of the last revision that was delivered, whether it was valid or not.
-            private var delivered: Stat?
-            private var hasNewSession = false
+            private var missed = (skipped: 0, invalid: 0, recreated: false)
 
             init(configuration: SharedConfiguration) {
                 self.configuration = configuration
-                following = SessionFollower(reading: configuration.path, from: configuration.sessions)
+                follower = NodeFollower(of: configuration.path, from: configuration.sessions)
             }
 
             /// The next revision; `nil` once the task was cancelled.
@@ -51,35 +43,6 @@ extension SharedConfiguration {
                 return nil
             }
 
-            enum Step {
-                case revision(ConfigurationRevision<Value>)
-                /// The node holds a new revision that fails decoding or validation.
-                case invalid(Stat, any Error)
-                /// A new session has replaced a lost one, whose ephemeral nodes are gone. The last delivered revision
-                /// still applies.
-                case newSession
-            }
-
-            /// Waits for the next revision or change of session; returns `nil` if the task is cancelled.
-            mutating func step() async throws(ZooKeeperError) -> Step? {
-                try await following.next { cause throws(ZooKeeperError) in
-                    if cause == .newSession { hasNewSession = true }
-                    _ = try await change.take()?.fired()
-                    let node = try await readAndWatch()
-                    let isNewSession = exchange(&hasNewSession, with: false)
-                    guard let node else { return nil }
-                    if let step = newRevision(node) { return step }
-                    // If the data is unchanged, the last delivered revision still applies, unless the node was
-                    // recreated or the ensemble restored.
-                    if isNewSession, let delivered, delivered.ctime == node.stat.ctime,
-                        delivered.mzxid <= node.stat.mzxid
-                    {
-                        return .newSession
-                    }
-                    return nil
-                }
-            }
-
             /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
             public mutating func next(
                 isolation actor: isolated (any Actor)?
@@ -87,46 +50,32 @@ extension SharedConfiguration {
                 try await next()
             }
 
-            /// Reads the node and sets a watch for its next change. Returns `nil` if the node does not exist.
-            private mutating func readAndWatch() async throws(ZooKeeperError) -> NodeData? {
-                while true {
-                    do {
-                        let (node, watch) = try await following.client.watchData(at: configuration.path)
-                        change = watch
-                        return node
-                    } catch let error where error.code == .noNode {
-                        let (stat, watch) = try await following.client.watchExists(configuration.path)
-                        guard stat == nil else { continue }
-                        change = watch
-                        return nil
-                    }
-                }
+            enum Step {
+                case revision(ConfigurationRevision<Value>)
+                /// The node holds a new revision that fails decoding or validation.
+                case invalid(Stat, any Error)
+                /// The node has been read again, usually by a new session, and still holds the last step's revision.
+                case unchanged
             }
 
-            /// Returns the node's data as a step if it is new, and updates the counts of skipped and invalid
-            /// revisions.
-            private mutating func newRevision(_ node: NodeData) -> Step? {
-                guard !configuration.isVacant(node) else { return nil }
-                guard case .new(let missed, let isNewNode) = tracker.observe(node.stat) else { return nil }
-                skipped += missed
-                if isNewNode { recreated = true }
-                let value: Value
-                do {
-                    value = try configuration.value(of: node.bytes, version: node.stat.version, zxid: node.stat.mzxid)
-                } catch {
-                    invalid += 1
-                    guard !configuration.isPlaceholder(node) else { return nil }
-                    configuration.report(error, "version \(node.stat.version) is skipped")
-                    delivered = node.stat
-                    return .invalid(node.stat, error)
+            /// Waits for the next read that finds a value; returns `nil` if the task is cancelled.
+            mutating func step() async throws(ZooKeeperError) -> Step? {
+                while let read = try await follower.next() {
+                    guard let node = read, !configuration.isVacant(node) else { continue }
+                    guard case .new(let count, let isNewNode) = tracker.observe(node.stat) else { return .unchanged }
+                    missed = (missed.skipped + count, missed.invalid, missed.recreated || isNewNode)
+                    do {
+                        let revision = try configuration.revision(of: node, from: follower.client, missed: missed)
+                        missed = (0, 0, false)
+                        return .revision(revision)
+                    } catch {
+                        missed.invalid += 1
+                        guard !configuration.isPlaceholder(node) else { continue }
+                        configuration.report(error, "version \(node.stat.version) is skipped")
+                        return .invalid(node.stat, error)
+                    }
                 }
-                let revision = ConfigurationRevision(
-                    value: value, version: node.stat.version, zxid: node.stat.mzxid,
-                    writtenMilliseconds: node.stat.mtime, skipped: skipped, invalid: invalid, recreated: recreated)
-                (skipped, invalid, recreated) = (0, 0, false)
-                delivered = node.stat
-                configuration.learn(revision, storedAs: node.bytes, from: following.client)
-                return .revision(revision)
+                return nil
             }
         }
     }

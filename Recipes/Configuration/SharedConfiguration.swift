@@ -34,7 +34,16 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         case nothing
         /// The node must hold the revision with this version.
         case version(Int32)
+
+        /// Throws unless a value with this `Stat` meets the expectation.
+        func require(of stat: Stat, at path: String) throws(ZooKeeperError) {
+            guard self != .anything, self != .version(stat.version) else { return }
+            throw ZooKeeperError(self == .nothing ? .nodeExists : .badVersion, path: path)
+        }
     }
+
+    /// A revision with the data of its node, which may have fields that the value lacks.
+    typealias Valid = (revision: ConfigurationRevision<Value>, bytes: [UInt8])
 
     let sessions: any SessionSource
     let path: String
@@ -44,9 +53,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// The zxid of the last revision whose slips were reported, so that further reads of it stay silent.
     private let lastWarned = Atomic<Int64>(-1)
     var client: ZooKeeperClient { sessions.session }
-    /// The last known good revision and the session that saw it. The session is `nil` for a revision from the backup
-    /// file.
-    private let known: Mutex<(revision: ConfigurationRevision<Value>, session: SessionID?)?>
+    /// The last known good revision and the session that saw it. Without a session, any revision replaces it.
+    private let known = Mutex<(valid: Valid, session: SessionID?)?>(nil)
     private let backup: ConfigurationBackup?
 
     /// Creates a handle for the value at a path, and loads the backup file if there is one.
@@ -73,8 +81,15 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         self.options = options
         self.coding = coding
         backup = options.backupFile.map { ConfigurationBackup(file: $0, of: path, client) }
-        known = Mutex(nil)
-        if let saved = backup.flatMap(revision(in:)) { known.withLock { $0 = (saved, nil) } }
+        guard let saved = backup?.load() else { return }
+        do {
+            let revision = ConfigurationRevision(
+                value: try value(of: saved.bytes, version: saved.version, zxid: saved.zxid), version: saved.version,
+                zxid: saved.zxid, writtenMilliseconds: saved.writtenMilliseconds, isFromBackup: true)
+            known.withLock { $0 = ((revision, saved.bytes), nil) }
+        } catch {
+            report(error, "version \(saved.version) in the backup file is ignored")
+        }
     }
 
     /// The newest valid revision that this object has read or published, available even without a connection. Initially
@@ -82,7 +97,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///
     /// It is kept when the node is deleted or holds invalid data. It follows other publishers only while a task
     /// iterates over ``updates``, whereas a ``LiveConfiguration`` follows them by itself.
-    public var lastKnownGood: ConfigurationRevision<Value>? { known.withLock { $0?.revision } }
+    public var lastKnownGood: ConfigurationRevision<Value>? { lastValid?.revision }
+    var lastValid: Valid? { known.withLock { $0?.valid } }
 
     /// A human-readable reason why the last read or write of the backup file failed; `nil` if it succeeded.
     public var backupProblem: String? { backup?.problem }
@@ -102,58 +118,83 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Reads the current revision; `nil` if there is no node.
     ///
+    /// - Parameter consistency: with `.latest`, the result reflects every revision that was published before the call.
     /// - Throws: `ZooKeeperError` from the request, or the decoding or validation error if the data is invalid.
     /// - Cost: one request.
-    public func current() async throws -> ConfigurationRevision<Value>? {
-        try await current(consistency: .sequential)
+    public func current(consistency: ReadConsistency = .sequential) async throws -> ConfigurationRevision<Value>? {
+        try await read(consistency).map { try revision(of: $0.node, from: $0.client) }
     }
 
-    /// Reads the current revision, like ``current()``. With `.latest`, the result reflects every revision that any
-    /// client published before the call.
-    public func current(consistency: ReadConsistency) async throws -> ConfigurationRevision<Value>? {
-        try await read(consistency)?.revision.get()
-    }
-
-    private func read(
-        _ consistency: ReadConsistency
-    ) async throws -> (node: NodeData, revision: Result<ConfigurationRevision<Value>, any Error>)? {
-        let (node, client) = try await sessions.ask { client throws(ZooKeeperError) in
-            (try await client.dataIfPresent(at: path, consistency: consistency), client)
+    /// Reads the node, and returns `nil` unless it holds a value.
+    func read(_ order: ReadConsistency) async throws(ZooKeeperError) -> (node: NodeData, client: ZooKeeperClient)? {
+        try await sessions.ask { client throws(ZooKeeperError) in
+            let node = try await client.dataIfPresent(at: path, consistency: order)
+            return node.flatMap { isVacant($0) ? nil : ($0, client) }
         }
-        guard let node, !isVacant(node) else { return nil }
-        let revision = Result { try self.revision(of: node.bytes, stat: node.stat) }
-        if case .success(let valid) = revision { learn(valid, storedAs: node.bytes, from: client) }
-        return (node, revision)
     }
 
     /// Writes a new revision and notifies every subscriber.
     ///
-    /// The revision replaces the whole value, including fields that this type does not know. ``update(_:)`` keeps them.
+    /// Stored JSON fields that this type does not know are kept as in ``update(_:)``, unless the client may not read
+    /// the node. A field that is `nil` is written as `null`, so that no reader replaces it with its default.
     ///
     /// - Parameters:
     ///   - value: the new value.
     ///   - expectation: the state that the node must be in. By default the last publisher wins.
     /// - Throws: `ZooKeeperError` with code `badVersion` or `nodeExists` if the expectation is not met, or `noNode` if
-    ///   a version was expected and there is no node. After `connectionLoss` the outcome is unknown. If encoding or
-    ///   validation throws, nothing is written.
+    ///   a version was expected and there is no node. After `connectionLoss` the outcome is unknown. Nothing is written
+    ///   if encoding or validation throws, or if unknown fields cannot be kept (``InvalidConfiguration``).
     /// - Cost: see `docs/reference/RecipeCosts.md`; more if parents have to be created.
     @discardableResult
     public func publish(
         _ value: Value, expecting expectation: Expectation = .anything
     ) async throws -> ConfigurationRevision<Value> {
         try options.validation?(value)
-        return try await publish(value, as: coding.bytes(value), expecting: expectation)
+        let whole = try coding.bytes(publishing: value, over: nil, in: path)
+        // Texts, numbers and bytes have no fields, so they are written without reading the node.
+        while expectation != .nothing, coding.hasFields(value, encodedAs: whole) {
+            let old: NodeData?
+            do {
+                old = try await read(expectation == .anything ? .sequential : .latest)?.node
+            } catch {
+                if error.code == .noAuth { break }
+                throw error
+            }
+            guard old != nil || expectation == .anything else { break }
+            if let old { try expectation.require(of: old.stat, at: path) }
+            let bytes = try old.map { try coding.bytes(publishing: value, over: $0.bytes, in: path) } ?? whole
+            if let new = try await replace(old, with: value, as: bytes, mayRetry: expectation == .anything) {
+                return new
+            }
+        }
+        return try await publish(value, as: whole, expecting: expectation)
+    }
+
+    /// Publishes bytes that were derived from `old`. Returns `nil` if another client has written since, so that
+    /// retrying cannot livelock.
+    private func replace(
+        _ old: NodeData?, with value: Value, as bytes: [UInt8], mayRetry: Bool = true
+    ) async throws(ZooKeeperError) -> ConfigurationRevision<Value>? {
+        do throws(ZooKeeperError) {
+            return try await publish(
+                value, as: bytes, expecting: old.map { .version($0.stat.version) } ?? .nothing,
+                history: old?.stat.numChildren == 0 ? .absent : .possible)
+        } catch {
+            let isConflict = old == nil ? error.code == .nodeExists : error.code == .badVersion || error.code == .noNode
+            guard mayRetry, isConflict, error.path == path else { throw error }
+            return nil
+        }
     }
 
     /// Publishes the given bytes, which decode to a value that has been validated.
     func publish(
-        _ value: Value, as bytes: [UInt8], expecting expectation: Expectation, records: Bool = true
+        _ value: Value, as bytes: [UInt8], expecting expectation: Expectation, history: History = .possible
     ) async throws(ZooKeeperError) -> ConfigurationRevision<Value> {
         let client = client
-        let stat = try await write(bytes, expecting: expectation, records: records && options.historyLimit > 0, client)
+        let stat = try await write(bytes, expecting: expectation, history, client)
         let revision = ConfigurationRevision(
             value: value, version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
-        learn(revision, storedAs: bytes, from: client)
+        learn((revision, bytes), from: client)
         return revision
     }
 
@@ -165,9 +206,9 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///
     /// - Parameter change: receives the current value, or `nil` if the node is missing or empty. It may run several
     ///   times.
-    /// - Throws: any error from `change`, ``current()`` or ``publish(_:expecting:)``. The call does not retry after a
-    ///   lost connection, because the change may have been made.
-    /// - Cost: two requests for each attempt.
+    /// - Throws: any error from `change`, ``current(consistency:)`` or ``publish(_:expecting:)``. The call does not
+    ///   retry after a lost connection, because the change may have been made.
+    /// - Cost: for each attempt, the same as ``publish(_:expecting:)`` of a value with fields.
     @discardableResult
     public func update(
         _ change: @Sendable (Value?) throws -> Value
@@ -180,22 +221,18 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         ifEmptied: Value?, _ change: @Sendable (Value?) throws -> Value
     ) async throws -> ConfigurationRevision<Value> {
         while true {
-            let current = try await read(.sequential)
-            do {
-                guard let (node, revision) = current else { return try await publish(change(nil), expecting: .nothing) }
-                if case .failure = revision, node.bytes.isEmpty {
-                    let version = node.stat.version
-                    return try await publish(change(version == 0 ? nil : ifEmptied), expecting: .version(version))
-                }
-                let (new, bytes) = try edit(revision.get().value, storedAs: node.bytes, change)
-                return try await publish(new, as: bytes, expecting: .version(node.stat.version))
-            } catch let error as ZooKeeperError
-                where error.path == path
-                && (error.code == .badVersion || error.code == .nodeExists || error.code == .noNode && current != nil)
-            {
-                // Another publisher has succeeded, so retrying cannot livelock. If the task is cancelled, the next
-                // request ends the loop.
+            let found = try await read(.sequential)
+            let old = found.map { found in Result { try revision(of: found.node, from: found.client).value } }
+            let new: (value: Value, bytes: [UInt8])
+            // Empty data that does not decode counts as no value.
+            if let node = found?.node, let old, !node.bytes.isEmpty || (try? old.get()) != nil {
+                new = try edit(old.get(), storedAs: node.bytes, change)
+            } else {
+                let value = try change((found?.node.stat.version ?? 0) == 0 ? nil : ifEmptied)
+                try options.validation?(value)
+                new = (value, try coding.bytes(publishing: value, over: nil, in: path))
             }
+            if let revision = try await replace(found?.node, with: new.value, as: new.bytes) { return revision }
         }
     }
 
@@ -208,24 +245,30 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         let new = try change(old)
         try options.validation?(new)
         let merged = try coding.encode(new, replacing: known, storedAs: stored, in: path)
-        return (new, coding.forOtherDefaults(merged, replacing: old, encodedAs: known, storedAs: stored))
+        return (new, coding.forOtherDefaults(merged, of: new, replacing: old, encodedAs: known, storedAs: stored))
     }
 
     // MARK: - Private
 
     private func write(
-        _ bytes: [UInt8], expecting expectation: Expectation, records: Bool, _ client: ZooKeeperClient
+        _ bytes: [UInt8], expecting expectation: Expectation, _ history: History, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
-                return try await writeNode(bytes, expecting: expectation, records: records, client)
-            } catch {
-                guard expectation == .nothing, error.code == .nodeExists, error.path == path else { throw error }
-                guard let found = try await readConflictingNode(client, error) else { continue }
-                guard isVacant(found) else { throw error }
+                return try await writeNode(bytes, expecting: expectation, history, client)
+            } catch let conflict {
+                guard expectation == .nothing, conflict.code == .nodeExists, conflict.path == path else {
+                    throw conflict
+                }
                 do throws(ZooKeeperError) {
+                    let found: NodeData
+                    // If this client may not read the node, the create's error stands.
+                    do { found = try await client.data(at: path) } catch {
+                        throw error.code == .noAuth ? conflict : error
+                    }
+                    guard isVacant(found) else { throw conflict }
                     try await LastingNode(client, at: path, acl: acl).keep(found.stat)
-                    return try await writeNode(bytes, expecting: .version(found.stat.version), records: records, client)
+                    return try await writeNode(bytes, expecting: .version(found.stat.version), history, client)
                 } catch let error where error.code == .badVersion || error.code == .noNode {
                     // Another client has published, or the server has removed the empty container, so start again.
                 }
@@ -234,27 +277,31 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         throw ZooKeeperError(.nodeExists, path: path, message: "the node was created and deleted repeatedly")
     }
 
-    /// Reads the node that made a create fail. If this client may not read it, throws the create's original error.
-    private func readConflictingNode(
-        _ client: ZooKeeperClient, _ refusal: ZooKeeperError
-    ) async throws(ZooKeeperError) -> NodeData? {
-        do {
-            return try await client.dataIfPresent(at: path)
-        } catch {
-            throw error.code == .noAuth ? refusal : error
-        }
-    }
-
     private func writeNode(
-        _ bytes: [UInt8], expecting expectation: Expectation, records: Bool, _ client: ZooKeeperClient
+        _ bytes: [UInt8], expecting expectation: Expectation, _ history: History, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Stat {
-        if records { return try await writeWithHistory(bytes, expecting: expectation, client) }
-        let node = LastingNode(client, at: path, acl: acl)
-        return switch expectation {
-        case .version(let version): try await node.write(bytes, version: version)
-        case .nothing: try await node.create(bytes)
-        case .anything: try await node.put(bytes)
+        var (limit, omission) = (options.historyLimit, ZooKeeperError?.none)
+        do throws(ZooKeeperError) {
+            if limit == 0, expectation != .nothing { limit = try await storedLimit(of: history, client) }
+            if limit > 0 { return try await writeWithHistory(bytes, expecting: expectation, limit, client) }
+        } catch {
+            // A history must not prevent a rollback, or a write whose author has not asked for one.
+            let mayOmit =
+                options.historyLimit == 0
+                ? [.noAuth, .invalidACL, .badArguments, .quotaExceeded].contains(error.code)
+                : history == .certain && error.code == .noAuth && error.path != path
+            guard mayOmit else { throw error }
+            omission = error
         }
+        let node = LastingNode(client, at: path, acl: acl)
+        let stat =
+            switch expectation {
+            case .version(let version): try await node.write(bytes, version: version)
+            case .nothing: try await node.create(bytes)
+            case .anything: try await node.put(bytes)
+            }
+        if let omission { report(omission, "version \(stat.version) cannot be added to the history") }
+        return stat
     }
 
     /// Returns whether the node exists but holds no value, because it only issues sequential ids or is only the parent
@@ -275,10 +322,15 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         client.report(error, of: "configuration", at: path, consequence())
     }
 
-    func revision(of bytes: [UInt8], stat: Stat) throws -> ConfigurationRevision<Value> {
-        ConfigurationRevision(
-            value: try value(of: bytes, version: stat.version, zxid: stat.mzxid), version: stat.version,
-            zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
+    /// Decodes and validates a node that `client` has read, and remembers the revision.
+    func revision(
+        of node: NodeData, from client: ZooKeeperClient, missed: ConfigurationRevision<Value>.Missed = (0, 0, false)
+    ) throws -> ConfigurationRevision<Value> {
+        let revision = ConfigurationRevision(
+            value: try value(of: node.bytes, version: node.stat.version, zxid: node.stat.mzxid),
+            version: node.stat.version, zxid: node.stat.mzxid, writtenMilliseconds: node.stat.mtime, missed: missed)
+        learn((revision, node.bytes), from: client)
+        return revision
     }
 
     /// Decodes and validates a value, and throws if either step fails.
@@ -298,36 +350,31 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         return value
     }
 
-    /// Loads the revision in a backup file; returns `nil` if there is no valid one.
-    func revision(in backup: ConfigurationBackup) -> ConfigurationRevision<Value>? {
-        guard let saved = backup.load() else { return nil }
-        let value: Value
-        do {
-            value = try self.value(of: saved.bytes, version: saved.version, zxid: saved.zxid)
-        } catch {
-            report(error, "version \(saved.version) in the backup file is ignored")
-            return nil
-        }
-        return ConfigurationRevision(
-            value: value, version: saved.version, zxid: saved.zxid, writtenMilliseconds: saved.writtenMilliseconds,
-            isFromBackup: true)
-    }
-
     /// Stores a revision as `lastKnownGood`, and in the backup file, if it is newer than the stored revision.
     ///
     /// Zxids are compared only within a session, because the ensemble may have been restored or rebuilt between
     /// sessions. Creating a session is a write, so a new session sees everything that earlier sessions saw, unless its
     /// server is read-only.
-    func learn(_ revision: ConfigurationRevision<Value>, storedAs bytes: [UInt8], from client: ZooKeeperClient) {
-        let (session, state) = (client.sessionID, client.state)
-        let isNew = known.withLock { known in
+    private func learn(_ new: Valid, from client: ZooKeeperClient) {
+        let (session, state, revision) = (client.sessionID, client.state, new.revision)
+        known.withLock { known in
             if let known, let earlier = known.session {
                 let isComparable = earlier == session || state == .readOnly
-                guard isComparable ? revision.zxid > known.revision.zxid : !state.isOver else { return false }
+                guard isComparable ? revision.zxid > known.valid.revision.zxid : !state.isOver else { return }
             }
-            known = (revision, session)
-            return true
+            known = (new, session)
+            backup?.save(
+                .init(
+                    version: revision.version, zxid: revision.zxid, writtenMilliseconds: revision.writtenMilliseconds,
+                    bytes: new.bytes))
         }
-        if isNew { backup?.save(.init(revision, bytes: bytes)) }
+    }
+
+    /// Renames the backup file because the node holds no value. The next revision that is read fills the file again.
+    func setBackupAside(warns: Bool) {
+        known.withLock { known in
+            known?.session = nil
+            backup?.setAside(warns: warns)
+        }
     }
 }

@@ -10,7 +10,8 @@ public import ConclaveCore
 /// for try await reading in limit.updates { resize(to: reading.value) }
 /// ```
 ///
-/// This is a simpler form of ``SharedConfiguration``, without history and acknowledgements.
+/// This is a simpler form of ``SharedConfiguration``. Its writes also keep the JSON fields that its type does not know,
+/// and continue a history that the node has.
 ///
 /// - **Guarantee**: writes are atomic. If two writers expect the same version, only one succeeds.
 /// - **Layout**: the value is the node's data. `SharedValue<[UInt8]>` shares it with Curator's `SharedValue`,

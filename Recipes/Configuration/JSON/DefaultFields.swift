@@ -10,12 +10,7 @@ struct DefaultFields: Sendable {
 
     /// Finds the structs in `tree`, the JSON of a value. Returns `nil` unless the value is encoded as an object.
     static func of<Value>(_ value: Value, encodedAs tree: JSONTree) -> Self? {
-        guard tree.members != nil, !(value is String || value is [UInt8]),
-            let content = (value as? any CodedContent)?.encodable ?? value as? any Encodable
-        else { return nil }
-        let shape = ValueShape()
-        shape.record(content)
-        return shape.fields(of: tree)
+        tree.members == nil ? nil : ValueShape.of(value)?.fields(of: tree)
     }
 
     /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
@@ -57,6 +52,20 @@ struct DefaultFields: Sendable {
     }
 }
 
+extension ValueCoding {
+    /// Adds to the encoding of a value a `null` for each field that is `nil`, which a reader would otherwise take from
+    /// its default. Objects that `old` has too are left alone.
+    func markingNils(of value: Value, in encoded: [UInt8], except old: JSONTree? = nil) -> [UInt8] {
+        guard let shape = ValueShape.of(value), let tree = JSONTree(encoded),
+            case let marked = shape.markingNils(in: tree, except: old), marked != tree,
+            // A type's own conversions may rename the keys, and a hand-written decoder may refuse the nulls.
+            let read = try? self.value(marked.bytes, inspect: { _, _ in () }), read.finding != nil,
+            (try? JSONTree(bytes(read.value))?.unordered == JSONTree(bytes(value))?.unordered) == true
+        else { return encoded }
+        return marked.bytes
+    }
+}
+
 extension ValueCoding where Value: ConfigurationValue {
     /// The type's coding, in which a field that stored JSON lacks takes its value from a default.
     ///
@@ -69,14 +78,16 @@ extension ValueCoding where Value: ConfigurationValue {
     }
 
     /// Rewrites the result of an update so that readers with other defaults see only the intended change. The writer's
-    /// defaults are left out, and a cleared field becomes `null`.
+    /// defaults are left out, and a field that is cleared, or is `nil` in a new object, becomes `null`.
     ///
     /// - Parameter old: the value that `stored` decodes to, and which is encoded again as `before`.
-    /// - Returns: `result` itself if it is not JSON, or if this coding would read the rewritten form as another value.
-    func forOtherDefaults(_ result: [UInt8], replacing old: Value, encodedAs before: [UInt8], storedAs stored: [UInt8])
-        -> [UInt8]
-    {
-        guard let known = JSONTree(before), let whole = JSONTree(result),
+    /// - Returns: the whole value if it is not JSON, or if this coding would read the rewritten form as another value.
+    func forOtherDefaults(
+        _ merged: [UInt8], of new: Value, replacing old: Value, encodedAs before: [UInt8], storedAs stored: [UInt8]
+    ) -> [UInt8] {
+        guard let known = JSONTree(before), let tree = JSONTree(merged) else { return merged }
+        let result = known.lacksKey(of: tree) ? markingNils(of: new, in: merged, except: known) : merged
+        guard let whole = result == merged ? tree : JSONTree(result),
             before != stored && defaults != nil || whole.lacksKey(of: known),
             let fields = DefaultFields.of(old, encodedAs: known), let original = JSONTree(stored)
         else { return result }
@@ -98,10 +109,10 @@ extension JSONTree {
 }
 
 /// Gives generic code the content of a ``Coded`` value, which is not `Encodable` itself.
-private protocol CodedContent {
+protocol CodedContent {
     var encodable: any Encodable { get }
 }
 
 extension Coded: CodedContent {
-    fileprivate var encodable: any Encodable { content }
+    var encodable: any Encodable { content }
 }

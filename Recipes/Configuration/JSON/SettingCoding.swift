@@ -1,7 +1,7 @@
 import ConclaveCore
 import Synchronization
 
-/// Carries the defaults and a search for slips through `init(configurationBytes:)`, which takes only bytes.
+/// Carries the defaults and an inspection through `init(configurationBytes:)`, which takes only bytes.
 private final class SettingRead: Sendable {
     @TaskLocal static var current: SettingRead?
 
@@ -10,10 +10,12 @@ private final class SettingRead: Sendable {
     /// The stored value with the defaults added, for a type that converts its own bytes.
     let completed: [UInt8]
     let defaults: DefaultFields?
-    /// The slips, if the type has used the standard decoder.
-    let slips = Mutex<String??>(nil)
+    /// Is called after decoding if the type has used the standard decoder.
+    let inspect: @Sendable (JSONDocument, TreeDecoder) -> Void
 
-    init(of stored: [UInt8], defaults: DefaultFields?) {
+    init(of stored: [UInt8], defaults: DefaultFields?, inspect: @escaping @Sendable (JSONDocument, TreeDecoder) -> Void)
+    {
+        self.inspect = inspect
         // The type's decoder reports a document that is not JSON.
         (document, self.defaults) = (defaults == nil ? nil : try? JSONDocument(stored), defaults)
         completed = defaults?.complete(stored, parsed: document) { $0 } ?? stored
@@ -35,26 +37,43 @@ extension ValueCoding where Value: Codable & Sendable {
         }
         let decoder = TreeDecoder(document.tree, defaults: search?.defaults)
         let value = try decoder.value(Value.self)
-        search?.slips.withLock { $0 = SettingSlips(document, readBy: decoder).description }
+        search?.inspect(document, decoder)
         return value
     }
 }
 
 extension ValueCoding {
     func value(_ stored: [UInt8]) throws -> Value {
-        try defaults == nil ? read(stored) : value(in: SettingRead(of: stored, defaults: defaults))
+        try defaults == nil ? read(stored) : value(stored) { _, _ in () }.value
     }
 
-    private func value(in search: SettingRead) throws -> Value {
-        try SettingRead.$current.withValue(search) { try read(search.completed) }
+    /// Decodes a value. The finding is `nil` if the type uses a decoder of its own, which cannot be inspected.
+    func value<Finding: Sendable>(
+        _ stored: [UInt8], inspect: @escaping @Sendable (JSONDocument, TreeDecoder) -> Finding
+    ) throws -> (value: Value, finding: Finding?) {
+        let finding = Mutex<Finding?>(nil)
+        let search = SettingRead(of: stored, defaults: defaults) { document, decoder in
+            let found = inspect(document, decoder)
+            finding.withLock { $0 = found }
+        }
+        return (try SettingRead.$current.withValue(search) { try read(search.completed) }, finding.withLock { $0 })
+    }
+
+    /// Throws if a candidate has a key that the stored value lacks, and that the type neither reads nor writes.
+    func requireReading(keysOf candidate: [UInt8], addedTo stored: [UInt8]) throws {
+        let (value, unread) = try self.value(candidate) { $1.unreadPaths() }
+        guard let new = JSONTree(candidate), let written = JSONTree(try bytes(value)) else { return }
+        let known = written.fieldPaths(withNulls: true).union(JSONTree(stored)?.fieldPaths(withNulls: true) ?? [])
+        let added = (unread ?? new.fieldPaths()).subtracting(known).map { $0.map(\.keyText).joined(separator: ".") }
+        guard let name = added.min()?.prefix(bytes: 200) else { return }
+        throw InvalidConfiguration("the candidate adds the key \"\(String(name).visible())\", which nothing reads")
     }
 
     /// Decodes a value like ``decode(_:in:)``, and describes what its author has typed without effect.
     func decodeWithSlips(_ stored: [UInt8], in place: String) throws -> (value: Value, slips: String?) {
-        let search = SettingRead(of: stored, defaults: defaults)
-        let value: Value
+        let (value, slips): (Value, String??)
         do {
-            value = try self.value(in: search)
+            (value, slips) = try self.value(stored) { SettingSlips($0, readBy: $1).description }
         } catch let error as Swift.DecodingError {
             // A type's own decoder may not say where its JSON is malformed.
             do throws(JSONDocument.SyntaxError) { if defaults != nil { _ = try JSONDocument(stored) } } catch {
@@ -62,9 +81,9 @@ extension ValueCoding {
             }
             throw error.naming(place)
         }
-        if let slips = search.slips.withLock({ $0 }) { return (value, slips) }
+        if let slips { return (value, slips) }
         // Without JSON on both sides, there is nothing to compare.
-        guard let defaults, let document = search.document, let known = try? JSONTree(write(value)) else {
+        guard let defaults, let document = try? JSONDocument(stored), let known = try? JSONTree(write(value)) else {
             return (value, nil)
         }
         return (value, SettingSlips(document, writtenAgainAs: known, defaults: defaults).description)

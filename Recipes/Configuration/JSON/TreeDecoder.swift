@@ -28,6 +28,15 @@ final class TreeDecoder: Decoder {
     /// Whether the type has read the keys as fields, and not as data like those of a dictionary.
     var hasFields: Bool { access.isOpened && (access.hasFixedKeys || !access.listsKeys) }
 
+    /// Returns the keys that lead to each field that the type has not asked for. Positions in lists are left out.
+    func unreadPaths(below path: [[UInt8]] = []) -> Set<[[UInt8]]> {
+        var paths = Set(elements.flatMap { $0.unreadPaths(below: path) })
+        for (key, _) in tree.members ?? [:] {
+            paths.formUnion(members[key]?.unreadPaths(below: path + [key]) ?? (hasFields ? [path + [key]] : []))
+        }
+        return paths
+    }
+
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {

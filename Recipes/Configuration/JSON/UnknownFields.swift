@@ -58,7 +58,7 @@ struct UnknownFields {
 
     /// Returns whether the stored tree has a field, other than a `null`, that the known tree lacks.
     static func exist(in stored: JSONTree, known: JSONTree) -> Bool {
-        !stored.fieldPaths.isSubset(of: known.fieldPaths)
+        !stored.fieldPaths().isSubset(of: known.fieldPaths())
     }
 
     /// Merges the entries of a dictionary by their keys, and returns them as a list.
@@ -131,7 +131,7 @@ struct UnknownFields {
     private func arrange(_ stored: [JSONTree], like known: [JSONTree]) -> [JSONTree]? {
         guard stored.count == known.count else { return nil }
         if zip(stored, known).allSatisfy({ $0.agrees(with: $1) }) { return stored }
-        let names = Set(known.flatMap(\.label.fieldPaths).compactMap(\.first))
+        let names = Set(known.flatMap { $0.label.fieldPaths() }.compactMap(\.first))
         let candidates = Dictionary(grouping: stored) { $0.label(among: names) }
         let arranged = known.compactMap { candidates[$0.label].flatMap { $0.count == 1 ? $0.first : nil } }
         return arranged.count == known.count && Set(arranged).count == known.count ? arranged : nil
@@ -150,15 +150,15 @@ extension JSONTree {
         }
     }
 
-    /// The keys that lead to each field other than a `null`. Positions in lists are left out.
-    fileprivate var fieldPaths: Set<[[UInt8]]> {
+    /// The keys that lead to each field. Positions in lists are left out.
+    func fieldPaths(withNulls: Bool = false) -> Set<[[UInt8]]> {
         var paths: Set<[[UInt8]]> = []
         func visit(_ tree: JSONTree, at path: [[UInt8]]) {
             switch tree {
             case .literal, .string: break
             case .array(let elements): for element in elements { visit(element, at: path) }
             case .object(let members):
-                for (key, value) in members where value != .null {
+                for (key, value) in members where withNulls || value != .null {
                     paths.insert(path + [key])
                     visit(value, at: path + [key])
                 }
@@ -219,6 +219,32 @@ extension JSONTree {
 }
 
 extension ValueCoding {
+    /// Returns whether a value is a JSON object or list, so that a stored value of its type may have further fields.
+    func hasFields(_ value: Value, encodedAs bytes: [UInt8]) -> Bool {
+        guard !(value is String || value is [UInt8]), let tree = JSONTree(bytes) else { return false }
+        return tree.members != nil || tree.elements != nil
+    }
+
+    /// Encodes a value that replaces the stored one, with the fields that the type does not know and a `null` for each
+    /// field that is `nil`. It throws like ``encode(_:replacing:storedAs:in:)``.
+    func bytes(publishing new: Value, over stored: [UInt8]?, in place: String) throws -> [UInt8] {
+        // Data that does not decode is handled below.
+        if let stored, let known = try? bytes(value(stored)) {
+            return markingNils(of: new, in: try encode(new, replacing: known, storedAs: stored, in: place))
+        }
+        let whole = markingNils(of: new, in: try bytes(new))
+        guard let old = stored.flatMap({ JSONTree($0) }), hasFields(new, encodedAs: whole), let tree = JSONTree(whole)
+        else { return whole }
+        // Without decoding, a newer version's field cannot be told from an entry that the new value removes.
+        let known = tree.fieldPaths(withNulls: true)
+        let nils = known.subtracting(tree.fieldPaths())
+        guard old.fieldPaths().subtracting(known).allSatisfy({ path in nils.contains { path.starts(with: $0) } }) else {
+            throw InvalidConfiguration(
+                "\(place) is not updated: the stored value does not decode, and has fields that the new value lacks")
+        }
+        return whole
+    }
+
     /// Encodes a value that was derived from a stored value, and keeps the stored JSON fields that the type does not
     /// know. Encodings other than JSON are unaffected.
     ///

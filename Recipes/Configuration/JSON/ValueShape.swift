@@ -12,9 +12,32 @@ final class ValueShape {
     private var kind = Kind.other
     private var hasFixedKeys = false
     private var members: [[UInt8]: ValueShape] = [:]
+    /// The optional fields that the encoder has left out because they are `nil`.
+    fileprivate var nils: [[UInt8]] = []
     fileprivate let codingPath: [any CodingKey]
 
     init(at codingPath: [any CodingKey] = []) { self.codingPath = codingPath }
+
+    /// Returns the shape of a value, or `nil` if the value is not encoded through `Codable`.
+    static func of<Value>(_ value: Value) -> ValueShape? {
+        guard !(value is String || value is [UInt8]),
+            let content = (value as? any CodedContent)?.encodable ?? value as? any Encodable
+        else { return nil }
+        let shape = ValueShape()
+        shape.record(content)
+        return shape
+    }
+
+    /// Returns the value's encoding with a `null` for each field that is `nil`, except in the objects that `old` has
+    /// too.
+    func markingNils(in tree: JSONTree, except old: JSONTree?) -> JSONTree {
+        guard var values = tree.members else { return tree }
+        for key in nils where kind == .fields && old?.members == nil && values[key] == nil { values[key] = .null }
+        for (key, shape) in members {
+            values[key] = values[key].map { shape.markingNils(in: $0, except: old?.members?[key]) }
+        }
+        return .object(values)
+    }
 
     /// Returns the fields of `complete`, which is the encoding of the value that this shape describes.
     func fields(of complete: JSONTree) -> DefaultFields {
@@ -115,6 +138,29 @@ private struct KeyedRecorder<Key: CodingKey>: KeyedEncodingContainerProtocol {
     }
     func superEncoder() -> any Encoder { Recorder(shape: shape.member(SuperKey.super)) }
     func superEncoder(forKey key: Key) -> any Encoder { Recorder(shape: shape.member(key)) }
+
+    // The protocol's own versions of these methods skip a `nil` without telling the container.
+    func encodeIfPresent(_ value: Bool?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: String?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Double?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Float?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int8?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int16?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int32?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int64?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: Int128?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt8?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt16?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt32?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt64?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent(_ value: UInt128?, forKey key: Key) { note(value, key) }
+    func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) { note(value, key) }
+
+    private func note(_ value: (some Encodable)?, _ key: Key) {
+        if let value { shape.member(key).record(value) } else { shape.nils.append(Array(key.stringValue.utf8)) }
+    }
 }
 
 private enum SuperKey: CodingKey { case `super` }

@@ -18,7 +18,8 @@ extension SharedConfiguration {
     /// - Throws: ``InvalidConfiguration`` if the replica refuses the candidate, stops or does not answer. Otherwise
     ///   `noNode` if there is no value or no such replica, `nodeExists` during another trial, `badVersion` if another
     ///   client has changed the value, `noAuth` unless this client may write the value and create and delete its
-    ///   children, or the errors of ``publish(_:expecting:)``.
+    ///   children, `badArguments` at once if the stored value and the candidate do not fit into one request together,
+    ///   or the errors of ``publish(_:expecting:)``.
     /// - Cost: about 20 requests, and one for each hundred replicas. Every subscriber receives one more revision.
     @discardableResult
     public func publish(
@@ -26,47 +27,36 @@ extension SharedConfiguration {
         expecting expectation: Expectation = .anything, onStart: @escaping @Sendable (String) -> Void = { _ in }
     ) async throws -> ConfigurationRevision<Value> {
         try options.validation?(value)
-        let bytes = try coding.bytes(value)
-        return try await afterTrial(of: bytes, for: duration, on: replica, expecting: expectation, onStart: onStart) {
-            try await publish(value, as: bytes, expecting: $0)
-        }
+        return try await afterTrial(
+            of: { try coding.bytes(publishing: value, over: $0, in: path) }, for: duration, on: replica,
+            expecting: expectation, onStart: onStart, publish: { try await publish(value, as: $0, expecting: $1) })
     }
 
-    /// Runs a trial, and calls `publish` with the state that the node must still be in if the trial has succeeded.
+    var trialPath: String { ConfigurationChild.trial.path(below: path) }
+
+    /// Tries the bytes that `candidate` derives from the stored bytes. If the trial succeeds, it calls `publish` with
+    /// them and with the state that the node must still be in.
     package func afterTrial<Result>(
-        of bytes: [UInt8], for duration: Duration, on replica: String?, expecting expectation: Expectation,
-        onStart: @escaping @Sendable (String) -> Void, publish: (Expectation) async throws -> Result
+        of candidate: ([UInt8]) throws -> [UInt8], for duration: Duration, on replica: String?,
+        expecting expectation: Expectation, onStart: @escaping @Sendable (String) -> Void,
+        publish: ([UInt8], Expectation) async throws -> Result
     ) async throws -> Result {
-        let path = path
         guard duration >= .milliseconds(1) else {
             throw ZooKeeperError(.badArguments, path: path, message: "a trial must last at least a millisecond")
         }
-        let client = try await sessions.ask { client throws(ZooKeeperError) in
-            try await client.sync(path)
-            return client
+        guard let (stored, client) = try await read(.latest) else {
+            throw ZooKeeperError(.noNode, path: path, message: "a trial needs a stored value, so publish one first")
         }
+        try expectation.require(of: stored.stat, at: path)
+        let bytes = try candidate(stored.bytes)
         let trial = Trial(of: bytes, at: path, for: duration, client)
         defer { trial.end() }
         // A lost connection ends the attempt at once. The replica may have outlasted this session by then.
-        let outcome = try await Attempt.run(client, at: path, patience: .once) {
-            attempt throws(ZooKeeperError) in
-            try await client.awaitCleanup(at: ConfigurationChild.trial.path(below: path))
-            guard let stored = try await client.dataIfPresent(at: path), !self.isVacant(stored) else {
-                throw ZooKeeperError(.noNode, path: path, message: "a trial needs a stored value, so publish one first")
-            }
-            guard expectation == .anything || expectation == .version(stored.stat.version) else {
-                throw ZooKeeperError(expectation == .nothing ? .nodeExists : .badVersion, path: path)
-            }
-            let failure = try await trial.run(replacing: stored, on: replica, attempt, onStart: onStart)
-            return TrialOutcome(failure: failure, version: stored.stat.version &+ 1)
+        let failure = try await Attempt.run(client, at: path, patience: .once) { attempt throws(ZooKeeperError) in
+            try await client.awaitCleanup(at: self.trialPath)
+            return try await trial.run(replacing: stored, on: replica, attempt, onStart: onStart)
         }
-        if let failure = outcome.failure { throw InvalidConfiguration("the trial has failed: " + failure) }
-        return try await publish(.version(outcome.version))
+        if let failure { throw InvalidConfiguration("the trial has failed: " + failure) }
+        return try await publish(bytes, .version(stored.stat.version &+ 1))
     }
-}
-
-private struct TrialOutcome: Sendable {
-    let failure: String?
-    /// The version that the value has during the trial.
-    let version: Int32
 }

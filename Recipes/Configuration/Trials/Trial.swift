@@ -122,18 +122,20 @@ final class Trial: Sendable {
         let order = TrialOrder(
             token: replica.answer.token, milliseconds: duration.wholeMilliseconds, candidate: candidate)
         do throws(ZooKeeperError) {
-            let results = try await client.transaction([
-                .setData(path, stored.bytes, version: stored.stat.version),
-                // A client that may not delete the node could not end its trial.
-                .create(node, [], mode: .ephemeral, acl: acl), .delete(node),
-                .create(node, order.bytes, mode: .ephemeral, acl: acl),
-            ])
+            let results = try await client.transaction(
+                WriteOperation.replacing(path, by: stored.bytes, atVersion: stored.stat.version) + [
+                    // A client that may not delete the node could not end its trial.
+                    .create(node, [], mode: .ephemeral, acl: acl), .delete(node),
+                    .create(node, order.bytes, mode: .ephemeral, acl: acl),
+                ])
             mayHaveNode.store(true, ordering: .relaxed)
             guard case .dataSet(let stat)? = results.first else { throw ZooKeeperError(.protocolViolation, path: path) }
             return stat.mzxid
         } catch {
             if error.isOutcomeUnknown { mayHaveNode.store(true, ordering: .relaxed) }
-            throw error
+            guard error.code == .badArguments else { throw error }
+            let message = "the value is too large for a trial, which sends it in one request with the stored value: "
+            throw ZooKeeperError(error.code, path: path, message: message + error.message)
         }
     }
 }

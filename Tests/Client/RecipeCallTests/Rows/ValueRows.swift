@@ -56,6 +56,9 @@ private func addLiveConfigurations(to table: Table) {
     live.row("update(_:)", .write, given: published, effect: { Int(try await shared($0).current()?.version ?? -1) }) {
         live, _ in try await live.update { $0 = "mine" }
     }
+    live.row("values", .wait, given: published, blocked: absent) { it, _ in
+        try await follow(it.values) { $0 == "given" }
+    }
     live.row("close()", .immediate) { live, _ in await live.close() }
 }
 
@@ -70,7 +73,6 @@ private func addConfigurations(to table: Table) {
         subject.row("publish(_:expecting:)", .write, effect: version) { it, _ in try await it.publish("mine") }
         subject.row("update(_:)", .write, effect: version) { it, _ in try await it.update { _ in "mine" } }
     }
-    plain.row("current()", .read, given: published) { it, _ in try await check(it.current()?.value == "given") }
     plain.row("current(consistency:)", .read, given: published) { it, _ in
         try await check(it.current(consistency: .latest)?.value == "given")
     }
@@ -126,9 +128,6 @@ private func addConfigurationSets(to table: Table) {
     let set = table.recipe("ConfigurationSet") { ConfigurationSet($0.client, at: $0.path) }
     let published: Arrangement = { s in
         for value in ["old", "given"] { try await set(s).update { try $0.set("key", to: value) } }
-    }
-    set.row("current()", .read, given: published) { set, _ in
-        try await check(set.current()?.value(of: "key") == "given")
     }
     set.row("current(consistency:)", .read, given: published) { set, _ in
         try await check(set.current(consistency: .latest)?.value(of: "key") == "given")

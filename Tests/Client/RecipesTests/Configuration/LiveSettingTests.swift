@@ -225,20 +225,65 @@ struct LiveSettingTests {
         }
     }
 
-    @Test("A configuration set warns when a draft drops the fields of a stored value that does not decode")
-    func draftLoss() async throws {
+    @Test("A live setting is not ready while the stored value is invalid and nothing valid can replace it")
+    func invalidAtStart() async throws {
         try await Self.run { scene in
-            let set = ConfigurationSet(scene.client, at: scene.path)
-            try await set.update {
-                try $0.set("lossy", to: #"{"rate":"fast","burst":7}"#)
-                try $0.set("repaired", to: #"{"rate":"fast"}"#)
-            }
-            let snapshot = try await set.update {
-                try $0.set("lossy", to: Old())
-                try $0.set("repaired", to: Old())
-            }
-            #expect(snapshot.values["lossy"] == Array(#"{"rate":1}"#.utf8))
-            #expect(scene.warnings.map { $0.reason?.contains("the key lossy") } == [true])
+            let options = ConfigurationOptions<Old>(backupFile: scene.file)
+            try await scene.write(#"{"rate":5}"#)
+            let running = LiveConfiguration(scene.client, at: scene.path, default: Old(), options: options)
+            try await running.ready()
+            try await scene.write(#"{"rate":"6"}"#)
+            await scene.warned(1)
+            try await running.ready()
+            await running.close()
+            let backed = LiveConfiguration(scene.client, at: scene.path, default: Old(), options: options)
+            try await backed.ready()
+            #expect(backed.value.rate == 5)
+            await backed.close()
+
+            let restarted = LiveConfiguration(scene.client, at: scene.path, default: Old())
+            let error = await #expect(throws: ZooKeeperError.self) { try await restarted.ready() }
+            #expect(error?.code == .badConfiguration && error?.message.contains("rate") == true)
+            try await scene.write(#"{"rate":6}"#)
+            try await scene.until { restarted.value.rate == 6 }
+            try await restarted.ready()
+        }
+    }
+
+    @Test("The values of a live setting are the one in use and each change, until the setting is closed")
+    func values() async throws {
+        try await Self.run { scene in
+            let setting = LiveConfiguration(scene.client, at: scene.path, default: Old())
+            var values = setting.values.makeAsyncIterator()
+            #expect(try await values.next(isolation: nil)?.rate == 1)
+            try await scene.write(#"{"rate":5}"#)
+            #expect(try await values.next(isolation: nil)?.rate == 5)
+            // Neither the same data nor invalid data is a change.
+            for text in [#"{"rate":5}"#, "nonsense"] { try await scene.write(text) }
+            await scene.warned(1)
+            #expect(try await setting.values.first { _ in true }?.rate == 5)
+            try await scene.client.delete(scene.path)
+            try await scene.until { setting.revision == nil }
+            #expect(try await values.next(isolation: nil)?.rate == 1)
+            await setting.close()
+            #expect(try await values.next(isolation: nil) == nil)
+        }
+    }
+
+    @Test("A live setting is stale while it has no connection, and current again afterwards")
+    func stale() async throws {
+        try await Self.run { scene in
+            let relay = try Relay()
+            defer { relay.stop() }
+            let client = try await scene.live.connect(to: relay.connectString)
+            let setting = LiveConfiguration(client, at: scene.path, default: Old())
+            try await setting.ready()
+            relay.screenRequests { false }
+            relay.drop()
+            try await scene.until { if case .stale = setting.status { true } else { false } }
+            relay.screenRequests(nil)
+            relay.drop()
+            try await until { setting.status == .current }
         }
     }
 

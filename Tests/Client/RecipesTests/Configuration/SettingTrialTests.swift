@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import Foundation
+import RecipeLayouts
 import TestFixtures
 import TestLanes
 import Testing
@@ -83,7 +84,10 @@ struct SettingTrialTests {
 
     @Test(
         "A value that the replica refuses is not published, and the error has the replica's reason",
-        arguments: [(#"{"rate":-1}"#, "the rate is negative"), (#"{"rate":"x"}"#, "rate")])
+        arguments: [
+            (#"{"rate":-1}"#, "the rate is negative"), (#"{"rate":"x"}"#, "rate"), (#"{"rat":7}"#, #"key "rat""#),
+            (#"{"rate":1,"rat":7}"#, #"key "rat""#),
+        ])
     func refused(text: String, reason: String) async throws {
         try await Self.run { scene in
             let (replica, texts) = (
@@ -91,6 +95,92 @@ struct SettingTrialTests {
             )
             let task = startTask { _ = try await texts.publish(text, afterTrialOf: .seconds(3_600)) }
             try await scene.expectFailure(of: task, reason, replica)
+        }
+    }
+
+    @Test("A loop over the values gets the candidate, the return from it, and a published candidate only once")
+    func values() async throws {
+        try await Self.run { scene in
+            let (replica, rates) = (try await scene.replica("a"), Heard<Int>())
+            let loop = startTask { for try await limits in replica.values { rates.put(limits.rate) } }
+            try await until { rates.values == [1] }
+            let task = try await scene.longTrial(on: replica)
+            try await until { rates.values == [1, 2] }
+            task.cancel()
+            try await until { rates.values == [1, 2, 1] }
+            let new = try await scene.shared.publish(Limits(rate: 3), afterTrialOf: .milliseconds(1))
+            _ = try await scene.shared.answers(to: new, from: 1)
+            await replica.close()
+            try await loop.value
+            #expect(rates.values == [1, 2, 1, 3])
+        }
+    }
+
+    @Test("A trial does not pass while a loop over the values has not received the candidate")
+    func busyLoop() async throws {
+        try await Self.run { scene in
+            let replica = try await scene.replica("a")
+            var values = replica.values.makeAsyncIterator()
+            #expect(try await values.next(isolation: nil)?.rate == 1)
+            let task = startTask { _ = try await scene.shared.publish(Limits(rate: 2), afterTrialOf: .milliseconds(1)) }
+            try await scene.expectFailure(of: task, "has not answered", replica)
+            #expect(try await values.next(isolation: nil)?.rate == 1)
+        }
+    }
+
+    @Test("A replica refuses a trial while its session has a subscriber that gets no candidate", arguments: 0..<3)
+    func plainSubscriber(kind: Int) async throws {
+        try await Self.run { scene in
+            let (client, rates) = (try await scene.live.connect(), Heard<Int>())
+            let replica = try await scene.replica("a", on: client)
+            let shared = kind == 0 ? SharedConfiguration<Limits>(client, at: scene.path) : replica.shared
+            let loop = startTask {
+                if kind == 1 { return try await shared.follow(as: "pool") { rates.put($0.value.rate) } }
+                for try await revision in shared.updates { rates.put(revision.value.rate) }
+            }
+            try await until { rates.values == [1] }
+            let task = startTask { _ = try await scene.shared.publish(Limits(rate: 2), afterTrialOf: .seconds(3_600)) }
+            try await scene.expectFailure(of: task, "use values", replica)
+            loop.cancel()
+            try await loop.value
+            try await scene.shared.publish(Limits(rate: 2), afterTrialOf: .milliseconds(1))
+        }
+    }
+
+    @Test(
+        "A candidate may add only keys that the type reads or writes, at any depth",
+        arguments: [
+            (#"{"primary":{"name":"a","wieght":2}}"#, "primary.wieght"), (#"{"noet":null}"#, "noet"),
+            (#"{"hosts":[{"name":"a","weight":1,"port":2}]}"#, "hosts.port"),
+            (#"{"tenants":{"new":{"name":"a","weight":1,"port":2}}}"#, "tenants.new.port"),
+            (#"{"tenants":{"new":{"name":"a","weight":1}},"note":null,"mode":{"adaptive":{"target":1}}}"#, nil),
+            (#"{"burst":1,"hosts":[{"name":"a","weight":1},{"name":"b","weight":1,"zone":1}]}"#, nil),
+        ] as [(String, String?)])
+    func addedKeys(candidate: String, unread: String?) throws {
+        let coding = try ValueCoding.configuration(default: SchemaEvolutionTests.Settings())
+        let stored = #"{"burst":1,"hosts":[{"name":"b","weight":1,"zone":1}]}"#
+        do {
+            try coding.requireReading(keysOf: Array(candidate.utf8), addedTo: Array(stored.utf8))
+            #expect(unread == nil)
+        } catch let error as InvalidConfiguration {
+            #expect(error.description.contains("\"\(unread ?? "")\""))
+        }
+    }
+
+    @Test("A value that is too large for a trial is refused at once, and nothing is written")
+    func large() async throws {
+        try await Self.run { scene in
+            let texts = SharedConfiguration<String>(scene.client, at: scene.live.path + "/large")
+            let (old, new) = (String(repeating: "a", count: 600_000), String(repeating: "b", count: 600_000))
+            let stored = try await texts.publish(old)
+            let replica = LiveConfiguration(scene.client, at: texts.path, default: "", as: "a")
+            _ = try await texts.answers(to: stored, from: 1)
+            let error = await #expect(throws: ZooKeeperError.self) {
+                try await texts.publish(new, afterTrialOf: .seconds(3_600))
+            }
+            #expect(error?.message.hasPrefix("the value is too large for a trial") == true)
+            #expect(try await texts.current()?.version == 0)
+            await replica.close()
         }
     }
 

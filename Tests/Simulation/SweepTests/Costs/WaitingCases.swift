@@ -110,10 +110,14 @@ struct WaitingRecipe: Sendable {
 }
 
 extension CostCase {
-    /// The cases of the recipes that no outsider can block: barriers that wait for their own members, and ids.
+    /// The cases of the recipes that no outsider can block: barriers that wait for their own members, publishers and
+    /// ids.
     static let others = [
         rounds(of: "count-barrier") { _ = try await CountBarrier($0, at: CostBench.path, count: $1).pass() },
         rounds(of: "double-barrier") { try await DoubleBarrier($0, at: CostBench.path, count: $1).together {} },
+        publications(of: "publish-text") { "\($0)" },
+        publications(of: "publish-fields") { Coded(["rate": $0]) },
+        publications(of: "publish-history", historyLimit: 10) { Coded(["rate": $0]) },
         CostCase(name: "ids/steady") { bench in
             let generators = try await generators(bench, paths: 1)
             return try await bench.count(per: 200) {
@@ -149,6 +153,25 @@ extension CostCase {
                 let tasks = clients.map { client in startTask { for _ in 0..<3 { try await pass(client, bench.size) } }
                 }
                 for task in tasks { try await task.value }
+            }
+        }
+    }
+
+    /// Counts the traffic of publishers with default options, after a first value that may have begun a history.
+    private static func publications<Value: ConfigurationValue>(
+        of name: String, historyLimit: Int = 0, _ value: @escaping @Sendable (Int) -> Value
+    ) -> CostCase {
+        CostCase(name: name + "/steady") { bench in
+            try await SharedConfiguration(
+                bench.outsider, at: CostBench.path, options: .init(historyLimit: historyLimit)
+            )
+            .publish(value(0))
+            let publishers = try await bench.clients(bench.size).map {
+                SharedConfiguration<Value>($0, at: CostBench.path)
+            }
+            for publisher in publishers { try await publisher.publish(value(0)) }
+            return try await bench.count(per: 200) {
+                for turn in 0..<200 { try await publishers[turn % publishers.count].publish(value(turn)) }
             }
         }
     }

@@ -26,7 +26,7 @@ package enum ConfigTool: ToolCommand {
         for: ["set rollback": "keep a history of this many versions, including the new one"])
     static let output = OptionSpecification(
         "--output", value: "FILE", offers: .files,
-        for: ["get watch": "atomically write the value to FILE instead of printing it"])
+        for: ["get watch": "atomically write the value to FILE instead; a new FILE is private if the node is"])
     static let timeLimit = OptionSpecification("--time-limit", value: "TIME", for: ["watch": StepCommand.timeLimitHelp])
     static let grace = OptionSpecification(
         "--grace", value: "TIME",
@@ -54,11 +54,12 @@ package enum ConfigTool: ToolCommand {
         details: """
             If values change faster than the watch action can print them, it skips some, but never the newest. The \
             history and rollback actions need a history, which --history begins. Later writes continue it, with the \
-            last limit that was given. The set action warns about broken JSON, and names the keys that it drops or, \
-            with --merge, adds.
+            last limit that was given. The set action refuses JSON that repeats a key, warns about broken JSON, and \
+            names the keys that it drops or, with --merge, adds.
 
             --try needs a stored value, and a service whose LiveConfiguration has a name. Nothing is published if the \
-            replica refuses the value or stops, if another client changes the value, or if you press Ctrl-C.
+            replica refuses the value, does not read a key that it adds, or stops, if another client changes the value, \
+            or if you press Ctrl-C.
 
             COMMAND runs at startup and after each change, once the --output file has been written. Runs never \
             overlap, and each lasts until all its child processes except daemons have exited. COMMAND receives the \

@@ -8,26 +8,28 @@ package struct SettingEdit {
     package let bytes: [UInt8]
     package private(set) var warnings: [String] = []
 
-    /// Replaces the whole value. `old` is empty if the value at `path` is missing or cannot be read.
-    package init(replacing old: [UInt8], with new: [UInt8], at path: String) {
+    /// Replaces the whole value. `old` is empty if the value at `path` is missing or cannot be read. Throws if the new
+    /// value is JSON that repeats a key.
+    package init(replacing old: [UInt8], with new: [UInt8], at path: String) throws {
         bytes = new
-        do {
-            let document = try JSONDocument(new)
-            noteRepetition(in: document)
-            note(
-                "drops", Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
-                "; --merge changes only the given fields")
-        } catch {
+        let document: JSONDocument
+        do { document = try JSONDocument(new) } catch {
             let consequence = "so subscribers that expect JSON will ignore it: \(error)"
             if JSONTree(old) != nil {
                 warnings.append("the previous value of \(path) was JSON and the new one is not, \(consequence)")
             } else if error.resemblesJSON {
                 warnings.append("the new value of \(path) looks like JSON but is malformed, \(consequence)")
             }
+            return
         }
+        try Self.refuseRepetition(in: document)
+        note(
+            "drops", Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
+            "; --merge changes only the given fields")
     }
 
-    /// Applies a merge patch (RFC 7386). Throws if the patch or the stored value is not JSON.
+    /// Applies a merge patch (RFC 7386). Throws if the patch or the stored value is not JSON, or if the patch repeats a
+    /// key.
     package init(merging patch: [UInt8], into old: [UInt8], at path: String) throws {
         func parse(_ bytes: [UInt8], _ subject: String) throws -> JSONDocument {
             do { return try JSONDocument(bytes) } catch {
@@ -38,8 +40,10 @@ package struct SettingEdit {
         let stored = try parse(old.isEmpty ? Array("{}".utf8) : old, "the stored value of \(path)")
         let merged = stored.tree.merging(changes.tree)
         bytes = merged.bytes
-        noteRepetition(in: changes)
-        noteRepetition(in: stored, "the stored value")
+        try Self.refuseRepetition(in: changes)
+        if let repetition = Self.repetition(in: stored) {
+            warnings.append("the stored value \(repetition), and only its first value is kept")
+        }
         if stored.hasComments { warnings.append("the comments in the stored value are not kept") }
         let replaced = Self.keys(of: stored.tree, missingIn: merged).filter { key in
             key.parent.reduce(changes.tree) { $0[$1] }.members == nil
@@ -49,10 +53,13 @@ package struct SettingEdit {
         note("adds", Self.keys(of: merged, missingIn: stored.tree), "")
     }
 
-    private mutating func noteRepetition(in document: JSONDocument, _ subject: String = "VALUE") {
-        guard let (key, place) = document.repetition else { return }
-        let name = Self.text([String(decoding: key, as: UTF8.self)])
-        warnings.append("\(subject) repeats the key \(name) at \(place), and only its first value counts")
+    /// Conclave reads the first value of a repeated key, and most other parsers read the last.
+    private static func refuseRepetition(in document: JSONDocument) throws {
+        if let text = repetition(in: document) { throw ToolFailure("nothing is written, because VALUE \(text)") }
+    }
+
+    private static func repetition(in document: JSONDocument) -> String? {
+        document.repetition.map { "repeats the key \(text([String(decoding: $0.key, as: UTF8.self)])) at \($0.place)" }
     }
 
     private mutating func note(_ verb: String, _ keys: [(name: String, parent: [String])], _ advice: String) {

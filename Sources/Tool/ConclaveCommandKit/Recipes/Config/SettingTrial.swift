@@ -20,20 +20,19 @@ struct SettingTrial {
         (self.duration, replica, self.console) = (duration, arguments.text(ConfigTool.replica), console)
     }
 
-    /// Calls `publish` if the trial succeeds.
-    func run<Result>(
-        _ bytes: [UInt8], of value: SettingWriter.Value, expecting expectation: SettingWriter.Value.Expectation,
-        publish: (SettingWriter.Value.Expectation) async throws -> Result
-    ) async throws -> Result {
+    /// Publishes the bytes if their trial succeeds.
+    func publish(
+        _ bytes: [UInt8], to value: SettingWriter.Value, expecting expectation: SettingWriter.Value.Expectation
+    ) async throws -> ConfigurationRevision<[UInt8]> {
         let countdown = Countdown(duration: duration, console: console)
         var hasPassed = false
         do {
             return try await value.afterTrial(
-                of: bytes, for: duration, on: replica, expecting: expectation, onStart: countdown.start
-            ) { state in
+                of: { _ in bytes }, for: duration, on: replica, expecting: expectation, onStart: countdown.start
+            ) { bytes, state in
                 hasPassed = true
                 await countdown.stop()
-                return try await publish(state)
+                return try await value.publish(bytes, expecting: state)
             }
         } catch {
             await countdown.stop()

@@ -1,10 +1,8 @@
 import ConclaveClient
 import ConclaveCore
-import RecipeLayouts
 import Recipes
 
 /// Publishes the value of `config set` or `config rollback`.
-/// Like the console, it continues a history that the value already has; see ``ConfigurationHistory``.
 struct SettingWriter {
     typealias Value = SharedConfiguration<[UInt8]>
 
@@ -18,7 +16,7 @@ struct SettingWriter {
 
     func replace(with bytes: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
         let old = try await readIfAllowed()
-        for warning in SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
+        for warning in try SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
         return try await publish(bytes, expecting: expectation)
     }
 
@@ -48,33 +46,16 @@ struct SettingWriter {
     }
 
     func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
-        try await write(isHistoryCertain: true) { try await $0.rollBack(to: version, expecting: expectation) }
+        try await value.rollBack(to: version, expecting: expectation)
     }
+
+    private var value: Value { Value(client, at: path, options: .init(historyLimit: historyLimit ?? 0)) }
 
     private func publish(_ bytes: [UInt8], expecting expectation: Value.Expectation) async throws
         -> ConfigurationRevision<[UInt8]>
     {
-        guard let trial else { return try await write { try await $0.publish(bytes, expecting: expectation) } }
-        return try await trial.run(bytes, of: Value(client, at: path), expecting: expectation) { state in
-            try await write { try await $0.publish(bytes, expecting: state) }
-        }
-    }
-
-    private func write(
-        isHistoryCertain: Bool = false, _ publish: (Value) async throws -> ConfigurationRevision<[UInt8]>
-    ) async throws -> ConfigurationRevision<[UInt8]> {
-        do {
-            let limit = if let historyLimit { historyLimit } else { try await storedLimit(isHistoryCertain) }
-            if limit > 0 { return try await publish(Value(client, at: path, options: .init(historyLimit: limit))) }
-        } catch let error as ZooKeeperError
-            where historyLimit == nil && [.noAuth, .invalidACL, .badArguments, .quotaExceeded].contains(error.code)
-        {
-            // A write that is possible by itself must not fail because of a history that the user has not asked for.
-            let revision = try await publish(Value(client, at: path))
-            warn("the new version cannot be added to the history: \(error)")
-            return revision
-        }
-        return try await publish(Value(client, at: path))
+        guard let trial else { return try await value.publish(bytes, expecting: expectation) }
+        return try await trial.publish(bytes, to: value, expecting: expectation)
     }
 
     /// A client may be allowed to write a node that it may not read.
@@ -84,23 +65,5 @@ struct SettingWriter {
         } catch let error where error.code == .noAuth {
             return nil
         }
-    }
-
-    /// Returns the limit of the value's history, or 0 if it has none.
-    private func storedLimit(_ isHistoryCertain: Bool) async throws -> Int {
-        let folder = ConfigurationChild.history.path(below: path)
-        guard let data = try await client.dataIfPresent(at: folder)?.bytes else { return 0 }
-        if let limit = ConfigurationHistory.limit(in: data) { return limit }
-        if isHistoryCertain { return ConfigurationHistory.largestLimit }
-        let history = try await client.children(of: folder)
-        guard let newest = history.names.max().flatMap({ VersionName($0) }) else { return 0 }
-        // The data only breaks a tie, and an entry may be closed to this client.
-        let entry = try? await client.dataIfPresent(at: NodePath.text(of: newest.text, below: folder))
-        // The value is read last, so that a concurrent publication cannot make the history seem ahead of it.
-        guard let value = try await readIfAllowed() else { return 0 }
-        let holdsValue = !value.bytes.isEmpty && entry?.bytes == value.bytes
-        let isHistory = ConfigurationHistory.isHistory(
-            history.stat, newest: newest, of: value.stat, holdsValue: holdsValue)
-        return isHistory ? ConfigurationHistory.largestLimit : 0
     }
 }

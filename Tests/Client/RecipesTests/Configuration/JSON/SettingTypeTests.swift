@@ -24,7 +24,7 @@ struct SettingTypeTests {
         change(&new)
         let known = try coding.bytes(old)
         let merged = try coding.encode(new, replacing: known, storedAs: bytes, in: "/n")
-        let written = coding.forOtherDefaults(merged, replacing: old, encodedAs: known, storedAs: bytes)
+        let written = coding.forOtherDefaults(merged, of: new, replacing: old, encodedAs: known, storedAs: bytes)
         return (String(decoding: written, as: UTF8.self), try coding.value(written))
     }
 

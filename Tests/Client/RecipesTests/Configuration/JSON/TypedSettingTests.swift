@@ -135,7 +135,7 @@ struct TypedSettingTests {
             }
             let encoded = try coding.encode(new, replacing: coding.bytes(old), storedAs: stored, in: "/n")
             let updated = try coding.forOtherDefaults(
-                encoded, replacing: old, encodedAs: coding.bytes(old), storedAs: stored)
+                encoded, of: new, replacing: old, encodedAs: coding.bytes(old), storedAs: stored)
             #expect(try coding.value(updated) == new)
             let key = ["rate", "new", "set"][Int(random.next() % 3)]
             let merged = try #require(JSONTree(updated)).merging(

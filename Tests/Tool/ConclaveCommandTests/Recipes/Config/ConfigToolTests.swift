@@ -165,15 +165,28 @@ struct ConfigToolTests {
     }
 
     @Test(
-        "`config set` warns about broken JSON, repeated keys and dropped keys, but not about other formats",
+        "`config set` warns about broken JSON and dropped keys, but not about other formats",
         arguments: [
-            ("", #"{"a":1 "b":2}"#, "line 1, column 8"), ("", #"{"a":1,"a":2}"#, #"repeats the key "a""#),
+            ("", #"{"a":1 "b":2}"#, "line 1, column 8"),
             (#"{"a":{"b":1,"c":2},"d":3}"#, #"{"a":{"b":2}}"#, #"drops "a.c", "d";"#), ("", "[section]\na=1", nil),
             ("{}", "// why\n{\"a\":1}", nil),
         ] as [(String, String, String?)])
-    func warnings(old: String, new: String, expected: String?) {
-        let warnings = SettingEdit(replacing: Array(old.utf8), with: Array(new.utf8), at: "/c").warnings
+    func warnings(old: String, new: String, expected: String?) throws {
+        let warnings = try SettingEdit(replacing: Array(old.utf8), with: Array(new.utf8), at: "/c").warnings
         #expect(warnings.map { $0.contains(expected ?? "") } == (expected == nil ? [] : [true]), "\(warnings)")
+    }
+
+    @Test("`config set` refuses a value that repeats a key at any depth", arguments: [[], ["--merge"]])
+    func repeatedKey(options: [String]) async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            _ = await tool.run("config", "set", "/c", "{}")
+            for value in [#"{"a":1,"a":2}"#, #"{"list":[{"a":1,"\u0061":2}]}"#] {
+                let result = await tool.run(["config", "set", "/c", value] + options)
+                #expect(result.status == 1 && result.errors.contains(#"repeats the key "a""#))
+            }
+            #expect(await tool.run("config", "get", "/c").output == "{}")
+        }
     }
 
     @Test("`config set --merge` loses no concurrent change, and writes nothing if the JSON or the version is wrong")
@@ -237,8 +250,15 @@ struct ConfigToolTests {
                 _ = await tool.run("config", "rollback", "/c", "1")
                 for version in 1...3 { #expect(try await client.acl(of: "/c/history/000000000\(version)").acl == acl) }
                 #expect(await tool.run("config", "get", "/c").output == "good")
-                let large = await tool.run("config", "set", "/c", String(repeating: "x", count: 600_000))
-                #expect(large.status == 0 && large.errors.contains("cannot be added to the history"))
+                // The library's warnings reach the standard error only in a process of the tool.
+                let large = try ChildProcess(
+                    [
+                        "/bin/sh", "-c", #"head -c 600000 /dev/zero | "$0" config set /c 2>&1 | grep "$1" >/dev/null"#,
+                        ToolFixture.executable, "cannot be added to the history",
+                    ],
+                    environment: ["CONCLAVE_SERVER": server.connectString])
+                #expect(await large.wait() == .exited(code: 0))
+                #expect(try await client.exists("/c")?.dataLength == 600_000)
 
                 for path in ["/log", "/log/history"] { try await client.create(path, []) }
                 try await client.create("/log/history/", [1], mode: .persistentSequential)

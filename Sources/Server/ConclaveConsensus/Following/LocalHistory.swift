@@ -77,9 +77,9 @@ package struct LocalHistory: Sendable {
         if wasAlone, offer?.shared != last {
             return .everything("ran standalone up to \(last), and its leader shows none of those transactions")
         }
-        // Without a digest, nothing proves that the leader has the uncommitted tail. A release without cluster ids may
-        // have written that tail standalone.
-        let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil
+        // Without a digest, nothing proves that the leader has the uncommitted tail of an earlier epoch. A tail of its
+        // own epoch consists of its own proposals.
+        let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil && end.epoch != epoch
         let certain = isUnproven ? min(shared, known) : shared
         return certain < end ? .tail(behind: certain) : nil
     }

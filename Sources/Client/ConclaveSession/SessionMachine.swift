@@ -332,7 +332,10 @@ package struct SessionMachine: Sendable {
         // Other implementations of the protocol may reject the announcement, so only Conclave's ensembles get it.
         request.announcesNoLogin = hold.wasEverConfirmed && options.login == nil && !options.usesKerberos
         requests.beginConnection(request)
-        phase = .handshaking(sentAt: now, deadline: deadline)
+        // A server that has completed a TLS handshake has worked for this attempt. If the client had waited in a long
+        // queue and left now, that work would be lost, and so would that for every client behind it.
+        let end = options.usesTLS ? attemptDeadline(isResolved: true, now: now) : deadline
+        phase = .handshaking(sentAt: now, deadline: end)
     }
 
     /// Handles a connection that was lost or could not be opened.
@@ -492,7 +495,7 @@ package struct SessionMachine: Sendable {
         link &+= 1
         phase = .connecting(deadline: attemptDeadline(isResolved: true, now: now))
         actions.append(.connect(link: link, address: address))
-        hangDetector.dialled(others: servers.alternativeCount, usesTLS: options.usesTLS, now: now)
+        hangDetector.dialled(others: servers.alternativeCount, now: now)
     }
 
     private mutating func attemptFailed(now: Instant) {

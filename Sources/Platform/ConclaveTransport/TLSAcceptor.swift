@@ -46,6 +46,8 @@ package final class TLSAcceptor {
     private var timer: TimerToken?
     /// The number of handshakes evicted because the limit on concurrent handshakes was reached.
     package private(set) var evictions = 0
+    /// Whether new handshakes wait, because the loop has more urgent work. Those under way go on.
+    package var isPaused = false { didSet { if oldValue, !isPaused { scheduleTurnEnd() } } }
 
     package init(loop: EventLoop, options: Options = Options()) {
         self.loop = loop
@@ -93,14 +95,14 @@ package final class TLSAcceptor {
     private static let tooSlow = SecurityError("the TLS handshake stalled while others waited")
 
     private func scheduleTurnEnd() {
-        guard !isTurnEndScheduled, !due.isEmpty || !waiting.isEmpty else { return }
+        guard !isTurnEndScheduled, !due.isEmpty || !waiting.isEmpty && !isPaused else { return }
         isTurnEndScheduled = true
         loop.atTurnEnd(self)
     }
 
     private func admit() -> Int? {
         while let first = waiting.first, all[first] == nil { _ = waiting.popFirst() }
-        guard !waiting.isEmpty else { return nil }
+        guard !waiting.isEmpty, !isPaused else { return nil }
         if running.count >= options.places, let oldest = running.min(by: { $0.value < $1.value }) {
             let end = max(nextEviction, oldest.value.advanced(byMilliseconds: options.graceMilliseconds))
             guard end <= loop.now else {

@@ -199,6 +199,12 @@ package struct ReplicaMachine: Sendable {
         member.server.flush(id, send)
     }
 
+    /// Whether this server expects a leader so soon that it lets its clients wait.
+    package var awaitsLeader: Bool {
+        // The getter is mutating only so that a debug build does not copy the whole machine in every turn.
+        mutating get { member.server.handshake.expectsLeaderUntil != nil }
+    }
+
     /// When ``ReplicaEvent/tick`` is due next.
     package var nextDeadline: Instant { Self.nextDeadline(member, role, healing, keeper) }
 

@@ -64,7 +64,7 @@ struct HungServerTests {
         return (talk, host)
     }
 
-    @Test("With TLS, a slow handshake causes no checks, and ends only with the attempt's share of the timeout")
+    @Test("A slow TLS handshake with a running server ends only with the attempt's share of the timeout")
     func slowHandshake() throws {
         var talk = try Conversation("a:1,b:2,c:3") { $0.usesTLS = true }
         talk.establish()
@@ -72,8 +72,29 @@ struct HungServerTests {
         talk.confirm()
         talk.pass(1_000)
         talk.reconnect()
-        let outcome = play(&talk, Scene())
-        #expect(outcome.checks == 0 && outcome.leftAfter == 3_000)
+        #expect(play(&talk, Scene(own: 20)).leftAfter == 3_000)
+    }
+
+    @Test(
+        "With TLS, a new client leaves a silent server after half a second, whatever its session timeout is",
+        arguments: [("a:1,b:2,c:3", 1), ("a:1,b:2,c:3", 2), ("pods:1", 3)], [4_000, 30_000, 100_000] as [Int32])
+    func silentAtFirst(servers: (text: String, addresses: Int), timeout: Int32) throws {
+        var talk = try Conversation(servers.text) { ($0.usesTLS, $0.timeoutMilliseconds) = (true, timeout) }
+        talk.start()
+        guard case .resolve(let attempt, _)? = talk.actions().first else { throw CancellationError() }
+        talk.machine.resolved(attempt, addresses: servers.addresses, now: talk.now)
+        #expect(play(&talk, Scene()).leftAfter == 500)
+    }
+
+    @Test("An attempt whose TLS handshake has waited in a queue gets its time anew when the handshake is complete")
+    func lateHandshake() throws {
+        var talk = try Conversation("a:1,b:2,c:3") { $0.usesTLS = true }
+        talk.start()
+        guard case .resolve(let attempt, _)? = talk.actions().first else { throw CancellationError() }
+        talk.machine.resolved(attempt, addresses: 1, now: talk.now)
+        #expect(play(&talk, Scene(own: 20), for: 2_900).leftAfter == nil)
+        talk.machine.connected(talk.machine.currentLink, now: talk.now)
+        #expect(play(&talk, Scene(own: 20), for: 1_500).leftAfter == nil)
     }
 
     @Test("With TLS, the client still leaves a server that hangs after the handshake")
@@ -90,7 +111,7 @@ struct HungServerTests {
         talk.start()
         guard case .resolve(let attempt, _)? = talk.actions().first else { throw CancellationError() }
         talk.machine.resolved(attempt, addresses: 3, now: talk.now)
-        #expect(play(&talk, Scene()).leftAfter == 3_000)
+        #expect(play(&talk, Scene(others: nil)).leftAfter == 3_000)
     }
 
     @Test("The client leaves a hung server after 1.1 s, and keeps its session and its hold window")

@@ -65,12 +65,28 @@ struct SecureServerTests {
             let (loop, source, answers) = (try ClientLoop.shared(), try authority.tls("alice").load(), Mailbox<Bool>())
             loop.submit {
                 _ = Prober(
-                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", tls: source,
+                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1",
+                    asking: .quorum(tls: source),
                     timeoutMilliseconds: 600_000
                 ) { if case .answered(let hasQuorum) = $0 { answers.put(hasQuorum) } else { answers.put(false) } }
             }
             let hasQuorum = try await answers.next()
             #expect(hasQuorum)
+        }
+    }
+
+    @Test("A TLS port shows that its server runs by closing a connection that ends before the handshake")
+    func sign() async throws {
+        try await folder.serve(["secureClientPort=0"] + authority.lines()) { server, _ in
+            let (loop, answers) = (try ClientLoop.shared(), Mailbox<Bool>())
+            loop.submit {
+                _ = Prober(
+                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", asking: .end,
+                    timeoutMilliseconds: 600_000
+                ) { if case .closed = $0 { answers.put(true) } else { answers.put(false) } }
+            }
+            let isClosed = try await answers.next()
+            #expect(isClosed)
         }
     }
 

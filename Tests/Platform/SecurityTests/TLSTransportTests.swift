@@ -118,6 +118,27 @@ final class TLSTransportTests: Sendable {
         #expect(try await outcomes(wanted.count, of: openings, options, besideAClient: true) == Array(wanted))
     }
 
+    @Test("A paused acceptor begins no handshake, but closes a probe at once, and goes on when it is resumed")
+    func paused() async throws {
+        let heard = Heard<String>()
+        let ((near, far), (probed, prober)) = (try Socket.pair(), try Socket.pair())
+        defer { for socket in [far, prober] { socket.close() } }
+        try await loop.perform { [self] in
+            let (acceptor, server) = (TLSAcceptor(loop: loop), try authority.server())
+            acceptor.isPaused = true
+            // These bytes fail a handshake as soon as it begins.
+            _ = far.send([0x16, 0, 0, 0, 1, 0xFF], from: 0)
+            acceptor.accept(near, server, allowsPlain: false) { _ in heard.put(acceptor.isPaused ? "early" : "begun") }
+            acceptor.accept(probed, server, allowsPlain: false) { [loop] _ in
+                heard.put("probe")
+                _ = loop.schedule(at: loop.now.advanced(byMilliseconds: 20)) { acceptor.isPaused = false }
+            }
+            prober.finishSending()
+        }
+        await heard.until { $0.count == 2 }
+        #expect(heard.values == ["probe", "begun"])
+    }
+
     @Test("A peer without TLS is refused, or passed on with its bytes unread if the port also allows plaintext")
     func plain() async throws {
         #expect(try await outcomes(1, of: [[0, 1]], .init()) == ["not TLS: is this a client without TLS?"])

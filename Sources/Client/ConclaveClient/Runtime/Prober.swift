@@ -3,9 +3,17 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 
-/// Sends the four-letter word `isro` to ask one server whether it has a quorum. A server that disallows the word still
-/// replies, which shows that it is running. The prober runs on the event loop.
+/// Asks one server a question on a connection of its own. The prober runs on the event loop.
 final class Prober: ConnectionDelegate {
+    enum Question {
+        /// The four-letter word `isro`, which asks whether the server has a quorum. A server that disallows the word
+        /// still replies, which shows that it is running.
+        case quorum(tls: TLSSource?)
+        /// The end of the stream, and nothing before it. The kernel accepts a connection for a hung server, but only a
+        /// running server closes it. That costs a TLS port no handshake, so a crowd cannot overload it by asking.
+        case end
+    }
+
     enum Outcome {
         /// The connection failed, or the server did not reply in time.
         case silent
@@ -26,15 +34,17 @@ final class Prober: ConnectionDelegate {
     /// Starts the probe. Unless it is cancelled, `completion` is called exactly once on the event loop, after the
     /// initialiser has returned.
     init(
-        loop: EventLoop, address: SocketAddress, host: String, tls: TLSSource?, timeoutMilliseconds: Int64 = 1_000,
+        loop: EventLoop, address: SocketAddress, host: String, asking question: Question,
+        timeoutMilliseconds: Int64 = 1_000,
         _ completion: @escaping (Outcome) -> Void
     ) {
         self.loop = loop
         self.timeoutMilliseconds = timeoutMilliseconds
         self.completion = completion
+        let tls: TLSSource? = if case .quorum(let tls) = question { tls } else { nil }
         dial = ConnectionAttempt(on: loop, to: address, host: host, tls: tls, timeoutMilliseconds: timeoutMilliseconds)
         {
-            if case .open(let socket, let engine) = $0 { self.ask(socket, engine) } else { self.finish() }
+            if case .open(let socket, let engine) = $0 { self.ask(question, socket, engine) } else { self.finish() }
         }
     }
 
@@ -43,13 +53,17 @@ final class Prober: ConnectionDelegate {
         finish()
     }
 
-    private func ask(_ socket: Socket, _ engine: TLSEngine?) {
+    private func ask(_ question: Question, _ socket: Socket, _ engine: TLSEngine?) {
         do throws(SystemError) {
             connection = try Connection(loop: loop, socket: socket, peerAddress: nil, delegate: self, tls: engine)
         } catch {
             return finish()
         }
-        connection?.send(Array("isro".utf8))
+        switch question {
+        case .quorum: connection?.send(Array("isro".utf8))
+        // The prober's own timer must fire first, because the connection reports its timeout as a close.
+        case .end: connection?.finish(timeoutMilliseconds: 2 * timeoutMilliseconds)
+        }
         timer = loop.schedule(at: loop.now.advanced(byMilliseconds: timeoutMilliseconds)) { self.finish() }
     }
 

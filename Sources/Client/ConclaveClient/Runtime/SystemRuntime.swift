@@ -145,7 +145,8 @@ package final class SystemRuntime: ClientRuntime {
         resolver.resolve(host: host.host, port: host.port, on: loop) { [self] answer in
             guard let address = answer.addresses.first else { return driver.probed(host, hasQuorum: false) }
             state.prober?.cancel()
-            state.prober = Prober(loop: loop, address: address, host: host.host, tls: driver.tls) { outcome in
+            state.prober = Prober(loop: loop, address: address, host: host.host, asking: .quorum(tls: driver.tls)) {
+                outcome in
                 self.state.prober = nil
                 guard case .answered(let hasQuorum) = outcome else { return driver.probed(host, hasQuorum: false) }
                 driver.probed(host, hasQuorum: hasQuorum)
@@ -169,7 +170,8 @@ package final class SystemRuntime: ClientRuntime {
     /// Probes one address, and notifies the driver if the server responds.
     ///
     /// - Parameter countsClose: whether closing the connection counts as a response. A close is ambiguous: it can come
-    ///   from a proxy whose server is down, or from a running server that has too many connections.
+    ///   from a proxy whose server is down, or from a running server that has too many connections. On a TLS port, it
+    ///   is the only response.
     private func check(
         _ id: UInt32, _ address: SocketAddress, _ host: String, countsClose: Bool, for driver: SessionDriver
     ) {
@@ -177,13 +179,13 @@ package final class SystemRuntime: ClientRuntime {
         state.checkCount += 1
         let number = state.checkCount
         let prober = Prober(
-            loop: loop, address: address, host: host, tls: driver.tls,
+            loop: loop, address: address, host: host, asking: driver.tls == nil ? .quorum(tls: nil) : .end,
             timeoutMilliseconds: SessionMachine.checkMilliseconds
         ) { [self] outcome in
             state.checks?[number] = nil
             switch outcome {
             case .silent: break
-            case .closed: if countsClose { driver.checked(id) }
+            case .closed: if countsClose || driver.tls != nil { driver.checked(id) }
             case .answered: driver.checked(id)
             }
         }

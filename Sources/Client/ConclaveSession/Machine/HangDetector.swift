@@ -7,8 +7,8 @@ import ConclaveCore
 /// ```
 ///
 /// Silence on a connection proves nothing, because Apache's servers reply in order and a write may be waiting for a
-/// slow disk. The detector therefore sends a *check*: a four-letter word on a separate connection, which any running
-/// server answers immediately. The client leaves its server only if another server (the *witness*) does answer a check.
+/// slow disk. The detector therefore makes a *check*: a separate connection, to which any running server reacts
+/// immediately and without a TLS handshake. The client leaves its server only if another server (the *witness*) does answer a check.
 /// Otherwise the fault may lie with the client's own host or network.
 ///
 /// Conclave's servers answer a heartbeat ahead of waiting writes. If such a server answers three checks but not the
@@ -73,14 +73,11 @@ struct HangDetector: Sendable {
 
     /// Starts monitoring a new connection attempt.
     ///
-    /// - Parameters:
-    ///   - others: the number of other servers to fail over to. If it is 0, detection is off.
-    ///   - usesTLS: whether each check costs the servers a handshake. Detection then begins only when the session is
-    ///     established, so that a slow handshake causes no further ones.
-    mutating func dialled(others: Int, usesTLS: Bool, now: Instant) {
+    /// - Parameter others: the number of other servers to fail over to. If it is 0, detection is off.
+    mutating func dialled(others: Int, now: Instant) {
         (self.others, isConnecting, heartbeatSentAt, roundTripMilliseconds) = (others, true, nil, 0)
         (heardAt, falseAlarms) = (now, 0)
-        enter(others > 0 && !usesTLS ? .suspecting : .off, for: Self.answerMilliseconds << abandoned, now: now)
+        enter(others > 0 ? .suspecting : .off, for: Self.answerMilliseconds << abandoned, now: now)
     }
 
     mutating func established(askedAt: Instant, now: Instant) {

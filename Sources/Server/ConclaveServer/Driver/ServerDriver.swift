@@ -256,7 +256,12 @@ final class ServerDriver {
 
     private func endTurn() {
         guard !isKilled else { return }
-        defer { updateTimer() }
+        defer {
+            // The clients of a dead leader arrive together. Their handshakes would slow the election down until the
+            // kept connections are closed too, and these clients could do nothing before it ends.
+            handshakes.isPaused = replica.awaitsLeader
+            updateTimer()
+        }
         // Flushing unblocks connections that were held back by pending output, and they then produce more output. Limit
         // the rounds so that other connections are not starved.
         for _ in 0..<Self.roundsPerTurn {

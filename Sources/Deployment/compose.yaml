@@ -12,8 +12,7 @@ x-server: &server
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   environment:
-    # The host conclave-0 is server 1. With "ordinal", empty servers bootstrap an ensemble only if all are running.
-    # With numeric ids, two servers that had lost their volumes would serve an empty tree while the third was down.
+    # The host conclave-0 is server 1.
     CONCLAVE_MY_ID: ordinal
     ZOO_SERVERS: >-
       server.1=conclave-0:2888:3888;2181

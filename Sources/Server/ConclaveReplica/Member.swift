@@ -437,7 +437,6 @@ struct Member: Sendable {
             elector.awaitHistory()
             return actions.log(.warning, "this server has given up its copy, and waits for a voter that has data")
         }
-        elector.beginOnlyWithAllVoters()
         let text =
             "this server has been a member, but its data is gone; check that its volumes are mounted. It begins no "
             + "history until every voter has answered, because one of them may have the data"

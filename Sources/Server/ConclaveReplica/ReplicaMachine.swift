@@ -64,10 +64,6 @@ package struct ReplicaMachine: Sendable {
         healing.assess(data, &member)
     }
 
-    /// Makes an empty server wait for every voter before it bootstraps an ensemble. Call it before
-    /// ``ReplicaEvent/start``.
-    package mutating func beginOnlyWithAllVoters() { member.elector.beginOnlyWithAllVoters() }
-
     /// Makes a server with ``EnsembleOptions/isEmbedded`` work towards the desired members. Call it before
     /// ``ReplicaEvent/start``, with what ``MemberRoster/start(_:stored:hasJoined:owner:)`` has returned.
     package mutating func pursue(_ desired: DesiredMembers, as server: EnsembleMember, _ roster: MemberRoster) {

@@ -54,6 +54,16 @@ def logged_zxids(server):
     return found
 
 
+def has_had_leader(server):
+    """Whether a server's files hold an epoch or a transaction."""
+    folder = os.path.join(server.data, "version-2")
+    for path in glob.glob(os.path.join(folder, "currentEpoch")):
+        with open(path) as file:
+            if file.read().strip() != "0":
+                return True
+    return bool(glob.glob(os.path.join(folder, "log.*")))
+
+
 def snapshot_files(server):
     """Each snapshot with its modification time, because a new snapshot may take the name of an old one."""
     return {(path, os.stat(path).st_mtime_ns) for path in server.snapshots()}
@@ -75,6 +85,7 @@ class Ensemble:
         apaches = [id_ for id_, letter in zip(self.ids, kinds) if letter != "c" or harness.proving]
         self.wires = Wires(ports, patient_for=apaches) if wired else None
         self.servers, self.observer_port = {}, None
+        self.launched = set()
         for id_, letter in zip(self.ids, kinds):
             make = ConclaveMember if letter == "c" and not harness.proving else ApacheMember
             merged = {"tickTime": "2000", "initLimit": "10", "syncLimit": "5"}
@@ -114,8 +125,19 @@ class Ensemble:
     # Processes.
 
     def launch(self, *ids):
-        for id_ in ids or self.ids:
+        """Launches these servers, or all. A first start without some of the voters is permitted, as an operator would."""
+        ids = ids or self.ids
+        newcomers = set(ids) - self.launched
+        self.launched |= newcomers
+        if not self.launched >= set(self.voters) and not any(map(has_had_leader, self.servers.values())):
+            self.permit_first_start(*(id_ for id_ in newcomers if id_ in self.voters and self.letter(id_) == "c"))
+        for id_ in ids:
             self[id_].launch()
+
+    def permit_first_start(self, *ids):
+        for id_ in ids:
+            with open(os.path.join(self[id_].data, "initialize"), "w"):
+                pass
 
     def start(self, *ids):
         """Starts these servers, or all, and returns the leader as soon as all of them serve."""

@@ -5,6 +5,7 @@ import ConclaveIdentity
 import ConclaveReplica
 import ConclaveSystem
 import ConclaveWire
+import Foundation
 import TestLanes
 import Testing
 
@@ -111,6 +112,10 @@ struct PeerAuthenticationTests {
             var configuration = try authority.folder.configuration(
                 lines + authority.lines("ssl.quorum", host: id == 3 ? "elsewhere" : "127.0.0.1"))
             configuration.dataDirectory += "\(id)"
+            // Server 3 is never heard, so the others need the permit for a first start without it.
+            try FileManager.default.createDirectory(
+                atPath: configuration.dataDirectory, withIntermediateDirectories: true)
+            try authority.folder.write("data\(id)/initialize", "")
             configuration.ensemble?.myID = ServerID(rawValue: id)
             configuration.onEvent = { heard.put($0) }
             servers.append(try await ZooKeeperServer.start(configuration))

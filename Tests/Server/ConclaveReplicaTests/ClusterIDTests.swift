@@ -99,11 +99,11 @@ struct ClusterIDTests {
         #expect(ring.allServe(1...6))
     }
 
-    @Test("The survivor of two lost disks keeps its log and does not join the new history of the other two")
+    @Test("The survivor of two lost disks keeps its log and does not join a history that the other two have founded")
     func survivor() throws {
         var ring = try ReplicaRing.written()
         for id in ring.ids { ring.cut(id) }
-        for id: ServerID in [1, 2] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        for id: ServerID in [1, 2] { try ring.crash(id) { $0 = .ofFounder } }
         for id: ServerID in [1, 2] { ring.heal(id) }
         ring.advance(milliseconds: 30_000)
         try #require(ring.serving == [1, 2])
@@ -242,19 +242,6 @@ struct ClusterIDTests {
         try ring.restart { id, disk in if id == 3 { disk = behind } }
         ring.advance(milliseconds: 5_000)
         #expect(ring.allServe(1...6))
-    }
-
-    @Test(
-        "New servers that start one by one serve as soon as they form a majority, even with a long initLimit",
-        arguments: [3, 4, 5, 7])
-    func inOrder(count: Int) throws {
-        var ring = try ReplicaRing(count, apart: true, ensemble: { $0.initLimit = 300 })
-        for (index, id) in ring.ids.enumerated() {
-            ring.heal(id)
-            try ring.crash(id)
-            ring.advance(milliseconds: 1_500)
-            #expect(ring.serving.count == (index < count / 2 ? 0 : index + 1))
-        }
     }
 
     @Test("Empty servers begin no new history while a voter with data is reachable but slow to answer")

@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveSimulator
 import Testing
 
 /// Servers that are elected and never get to lead. Server 3 wins wherever the histories are equal.
@@ -11,6 +12,13 @@ struct FailedCandidateTests {
             ensemble: {
                 ($0.leaderTimeoutMilliseconds, $0.leaseMilliseconds, $0.forceSnapshotSync) = (800, 20, snapshots)
             })
+    }
+
+    /// Servers that are apart, and may begin a history without having heard each other.
+    private func founders(_ count: Int) throws -> ReplicaRing {
+        var ring = try apart(count)
+        for id in ring.ids { try ring.crash(id) { $0 = .ofFounder } }
+        return ring
     }
 
     /// Until the next dials have been made and the election is over.
@@ -94,7 +102,7 @@ struct FailedCandidateTests {
 
     @Test("In a star of five servers, the only server that reaches all the others becomes the leader")
     func star() throws {
-        var ring = try apart(5)
+        var ring = try founders(5)
         ring.isRefused = { from, to, _ in from != 1 && to != 1 }
         meet(&ring)
         ring.advance(milliseconds: 6_000)
@@ -116,7 +124,7 @@ struct FailedCandidateTests {
 
     @Test("A server that withdrew its candidacy for lack of a quorum helps to form one when enough servers are back")
     func comesBack() throws {
-        var ring = try apart(5)
+        var ring = try founders(5)
         ring.isRefused = { from, to, _ in min(from, to) < 4 }
         meet(&ring)
         ring.advance(milliseconds: 5_000)

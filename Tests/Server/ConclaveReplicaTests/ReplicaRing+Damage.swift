@@ -52,6 +52,13 @@ extension SimulatedDisk {
     static let folder = "/data/version-2/"
     static let firstLog = folder + "log.100000001"
 
+    /// An empty disk on which the operator has permitted a first start without the other voters.
+    static var ofFounder: SimulatedDisk {
+        var disk = SimulatedDisk()
+        disk.put([], at: "/data/" + FileName.initialize)
+        return disk
+    }
+
     /// Where the entries of a log are.
     func entries(of path: String = firstLog) throws -> [Range<Int>] {
         var reader = ByteReader(try #require(contents(of: path)))

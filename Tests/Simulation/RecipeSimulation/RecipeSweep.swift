@@ -46,9 +46,7 @@ extension SeedSweep where Server == ReplicaServer, Client == RecipeClient {
         _ profile: FaultProfile, families: [RecipeFamily] = RecipeFamily.ofReplicas,
         options: @escaping @Sendable (UInt64) -> SimulationOptions = SimulationOptions.drawn
     ) -> RecipeSweep {
-        var servers = ReplicaServer.Setup()
-        servers.beginsWithAllVoters = true
-        return RecipeSweep(profile, servers: servers, clients: .init(families: families)) { seed in
+        RecipeSweep(profile, servers: ReplicaServer.Setup(), clients: .init(families: families)) { seed in
             var options = shortened(options(seed))
             options.embed()
             return options

@@ -60,6 +60,8 @@ package struct ElectionMachine: Sendable {
     private static let leastFinalWaitMilliseconds: Int64 = 20
     /// How long a candidate that cannot reach a quorum waits for more connections before it withdraws.
     private static let withdrawalMilliseconds: Int64 = 1_000
+    /// How long an empty server waits for the other voters before it says so.
+    private static let quietStartMilliseconds: Int64 = 2_000
 
     private let options: EnsembleOptions
     package private(set) var role: EnsembleMember.Role
@@ -88,9 +90,6 @@ package struct ElectionMachine: Sendable {
     private var actions: [ElectionAction] = []
     /// Whether this server's data are intact. A change affects its vote from the next election on.
     package var memory = Memory.whole
-    /// Whether an empty server waits for all voters, even unreachable ones, before it bootstraps an ensemble. A
-    /// scheduler that replaces disks and starts servers does not ensure that the server with the data starts first.
-    package var beginsWithAllVoters = false
     /// The epoch of the data with which this embedded server has started, if it has only assumed its list.
     private var epochOfAssumedList: Int64?
     private var peerHistories = PeerHistories()
@@ -254,6 +253,7 @@ package struct ElectionMachine: Sendable {
             return decide(looking.proposal, round: round, now: now)
         }
         guard looking.resendAt <= now else { return }
+        logAwaitedVoters(before: looking.proposal, now: now)
         if let ballot = leaderLackingQuorum(looking) { return decide(ballot.vote, round: ballot.round, now: now) }
         if shouldWithdraw(from: looking, now: now) {
             hasWithdrawn = true
@@ -887,18 +887,34 @@ package struct ElectionMachine: Sendable {
 
     /// Whether this server must hear every voter before it completes the quorum of a candidate.
     ///
-    /// ``beginsWithAllVoters`` demands that for an empty candidate, even if the candidate already leads, because it may
-    /// have heard the missing voter before that voter had data. An assumed list demands it until the candidate has a
-    /// later epoch, because restored copies may have assumed different lists whose majorities do not overlap.
+    /// An empty candidate needs that, because a majority that has lost its disks looks like a new ensemble, and the
+    /// missing voter may have the data. It holds even if the candidate already leads, because it may have heard that
+    /// voter before the voter had data. An assumed list demands it until the candidate has a later epoch, because
+    /// restored copies may have assumed different lists whose majorities do not overlap.
     private func awaitsAllVoters(before candidate: Vote) -> Bool {
         guard memory != .new, peers.contains(where: { !$0.hasSpoken }) else { return false }
         if let epoch = epochOfAssumedList, candidate.peerEpoch <= epoch { return true }
-        return beginsWithAllVoters && memory != .whole && candidate.end <= .empty
+        return memory != .whole && candidate.end <= .empty
+    }
+
+    /// Tells the operator for which voters an empty server waits, once that has lasted longer than an ordinary start.
+    private mutating func logAwaitedVoters(before proposal: Vote, now: Instant) {
+        guard memory == .empty, configuration.isVoter(options.myID), !peerHistories.needsHistory,
+            awaitsAllVoters(before: proposal), now.milliseconds(since: firstStart ?? now) >= Self.quietStartMilliseconds
+        else { return }
+        let awaited = peers.filter { !$0.hasSpoken }.map(\.id)
+        guard exchange(&peerHistories.loggedAwaited, with: awaited) != awaited else { return }
+        let names = (awaited.count == 1 ? "server " : "servers ") + awaited.map { "\($0)" }.joined(separator: ", ")
+        let text =
+            "this server has no data, and waits for \(names), because a voter that it has not heard may have the "
+            + "ensemble's data. If this is the ensemble's first start, the file 'initialize' permits it without \(names): "
+            + "create that file in the dataLogDir (or else the dataDir) of each server that runs, and restart them"
+        actions.append(.log(ServerEvent(.warning, text)))
     }
 
     /// Returns until when to delay a first election, because a voter that has not been heard yet may have data or
-    /// another list; `nil` for no delay. Unless all voters are needed, one that stays silent for the connect timeout
-    /// counts as absent.
+    /// another list; `nil` for no delay. A founder does not need all voters, and counts one that stays silent for the
+    /// connect timeout as absent.
     private func bootstrapDeadline(before proposal: Vote, now: Instant) -> Instant? {
         if awaitsAllVoters(before: proposal) { return .distantFuture }
         guard memory != .whole, proposal.end <= .empty else { return nil }

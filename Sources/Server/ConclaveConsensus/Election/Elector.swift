@@ -60,9 +60,6 @@ package struct Elector: Sendable {
         set { machine.memory = newValue }
     }
 
-    /// See ``ElectionMachine/beginsWithAllVoters``.
-    package mutating func beginOnlyWithAllVoters() { machine.beginsWithAllVoters = true }
-
     /// Makes a server with data wait for every voter before the first election under a list that it has only assumed.
     package mutating func assumeList(in epoch: Int64) { machine.assumeList(in: epoch) }
 

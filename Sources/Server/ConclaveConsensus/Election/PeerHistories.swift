@@ -16,6 +16,8 @@ struct PeerHistories: Sendable {
     var needsHistory = false
     var hasLoggedWait = false
     var hasLoggedListMismatch = false
+    /// The voters that the log has last named as the ones for which an empty server waits.
+    var loggedAwaited: [ServerID] = []
     private var notLeading: [ServerID] = []
     /// The voters that have reported their last epoch and zxid.
     private var shown: [ServerID] = []

@@ -25,7 +25,7 @@ extension ConfigurationKey {
         .property("datadir.autocreate", .flag(\.createsDirectories), "`true`", "create missing directories"),
         .property(
             "db.autocreate", .flag(\.createsDatabase), "`true`",
-            "whether empty servers start a new ensemble if no other server has data; a file `initialize` in `dataLogDir` lets an "
+            "whether empty servers start a new ensemble if all voters are empty; a file `initialize` in `dataLogDir` lets an "
                 + "empty server vote in any case"),
         .file(
             "clientPort", .number(\.clientPort, 0...65_535, unit: "a port, 0 picks a free one"), "required",

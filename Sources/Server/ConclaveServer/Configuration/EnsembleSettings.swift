@@ -77,9 +77,6 @@ package struct EnsembleSettings: Sendable {
     /// The options that keys set directly: heartbeats, leases, election timing and catching up. Only
     /// ``options(as:tickMilliseconds:maximumFrameBytes:)`` returns the complete set, with the id, the tick and limits.
     package var consensus = defaults
-    /// Whether empty servers bootstrap an ensemble only after hearing from every voter. `CONCLAVE_MY_ID=ordinal` and
-    /// embedded ensembles set it.
-    var beginsWithAllVoters = false
 
     // MARK: Origin
 

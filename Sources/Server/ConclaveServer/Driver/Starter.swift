@@ -126,7 +126,6 @@ enum Starter {
                     alone: server, rules: configuration.storageRules, replayed: data.recovered.replayed,
                     now: SystemClock.now())
             }
-        if configuration.ensemble?.beginsWithAllVoters == true { replica.beginOnlyWithAllVoters() }
         if let embedded = configuration.ensemble?.embedded {
             replica.pursue(embedded.desired, as: embedded.server, embedded.roster)
         }

@@ -26,7 +26,6 @@ extension ServerConfiguration {
         }
         var (configuration, warnings) = try parser.finish()
         warnings += try configuration.identify(as: id)
-        configuration.ensemble?.beginsWithAllVoters = true
         return (configuration, warnings)
     }
 

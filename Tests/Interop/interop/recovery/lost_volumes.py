@@ -38,10 +38,12 @@ def seconds_to_recover(creates_database, survivor_first):
         given = lose_majority(ensemble)
         recover(ensemble[SURVIVOR])
         first, last = ([SURVIVOR], OTHERS) if survivor_first else (OTHERS, [SURVIVOR])
-        wait_looking(ensemble, *first)
         if creates_database and not survivor_first:
-            # The two empty members are a majority, so they begin an empty history, which they must then give up.
-            ensemble.wait_serving(*first)
+            # The operator lets the two empty members begin an empty history, which they must then give up.
+            ensemble.permit_first_start(*first)
+            ensemble.start(*first)
+        else:
+            wait_looking(ensemble, *first)
         begin = time.monotonic()
         ensemble.launch(*last)
         wait_for_one_history(ensemble)

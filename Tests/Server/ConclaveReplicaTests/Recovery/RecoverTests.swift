@@ -70,7 +70,7 @@ import Testing
 
     @Test("Emptied members abandon their new history for the recovered member's if no client has used theirs")
     mutating func unusedHistory() throws {
-        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = .ofFounder } }
         meet([1, 3])
         try #require(ring.serving == [1, 3] && ring.hasSaid(3, "begins a new history with an empty tree"))
         try decide(.recover, on: 2)
@@ -80,7 +80,7 @@ import Testing
 
     @Test("Emptied members keep their new history despite a recover if a client has stored a node in it")
     mutating func usedHistory() throws {
-        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = SimulatedDisk() } }
+        for id: ServerID in [1, 3] { try ring.crash(id) { $0 = .ofFounder } }
         meet([1, 3])
         try ring.write(7...7)
         try decide(.recover, on: 2)

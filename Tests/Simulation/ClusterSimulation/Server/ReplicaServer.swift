@@ -28,8 +28,6 @@ package struct ReplicaServer: SimulatedServer {
         package var hasForeignParties = false
         /// When a client closes a connection, the server learns only that its input has ended, as it does in TCP.
         package var finishesInput = false
-        /// Empty servers begin a history only after they have heard every voter.
-        package var beginsWithAllVoters = false
         /// How often empty containers are removed. It overrides the value that the seed has drawn.
         package var containerMilliseconds: Int64?
         /// The disk with which a server starts for the first time.
@@ -206,7 +204,6 @@ package struct ReplicaServer: SimulatedServer {
                     hasDatabase: !recovered.isBlank, history: loader.takeRecent(), now: world.now)
             }
         if planted == .votesWithEmptyDisk, found.soundness == .empty { found.soundness = .whole }
-        if setup.beginsWithAllVoters || roster != nil { replica.beginOnlyWithAllVoters() }
         if let desired, let roster, let own = roster.server { replica.pursue(desired, as: own, roster) }
         replica.assess(found)
         performer = StoragePerformer(store, for: replica)

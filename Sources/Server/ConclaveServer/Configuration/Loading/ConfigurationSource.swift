@@ -139,7 +139,6 @@ package struct ConfigurationSource: Sendable {
         let stored = try configuration.storedID()
         let id = try identity.reconciled(with: stored, at: configuration.idPath, warnings: &warnings)
         configuration.ensemble?.configuration = try identity.completing(list)
-        if case .ordinal = identity { configuration.ensemble?.beginsWithAllVoters = true }
         warnings += try configuration.identify(as: id)
         return stored == nil ? id : nil
     }

@@ -49,6 +49,11 @@ package struct EnsembleOptions: Sendable {
         leaderTimeoutMilliseconds > 0 ? max(1, leaderTimeoutMilliseconds / Int64(Self.beatsPerTimeout)) : 0
     }
 
+    /// The longest time between two PINGs of a leader with this interval between heartbeats, or with none.
+    package func pingMilliseconds(beatMilliseconds beat: Int64) -> Int64 {
+        min(beat > 0 ? beat : .max, max(1, tickMilliseconds / 2))
+    }
+
     /// The settings that this server reports in pulses (heartbeats on the election port). With `nil` it neither sends
     /// nor answers pulses, like an Apache server.
     package var settings: MemberSettings?

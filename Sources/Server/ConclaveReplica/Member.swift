@@ -82,10 +82,12 @@ struct Member: Sendable {
     /// - Parameters:
     ///   - epoch: the leader's epoch; `nil` in read-only mode. The tree advances to the epoch's first zxid, so that
     ///     clients that have seen that zxid elsewhere can connect.
+    ///   - pingMilliseconds: the longest time between two PINGs of the leader; `nil` in read-only mode.
     ///   - hasMissedNoMove: whether the clients of the kept connections are known not to have moved under an earlier
     ///     leader.
     mutating func serve(
-        as role: ServingRole, in epoch: Int64?, leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false,
+        as role: ServingRole, in epoch: Int64?, pingMilliseconds: Int64? = nil,
+        leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false,
         hasMissedNoMove: Bool = false
     ) {
         if let epoch {
@@ -102,7 +104,7 @@ struct Member: Sendable {
         }
         if hasChanged || !hasMissedNoMove { server.closeKeptConnections() }
         server.startServing(
-            as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) },
+            as: role, epochStart: epoch.map { Zxid(rawValue: $0 << 32) }, pingMilliseconds: pingMilliseconds,
             leaderRevalidation: leaderRevalidation, isRelayed: isRelayed, at: moment)
     }
 

@@ -269,6 +269,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func tick() {
         let now = member.now
         if member.server.role == .none, member.elector.machine.isAnswered { member.server.handshake.awaitElection() }
+        noteLeaderContact()
         member.server.tick(at: member.moment)
         member.storage.tick(now: now)
         if now >= member.elector.nextDeadline { member.elector.tick(now: now) }
@@ -284,6 +285,17 @@ package struct ReplicaMachine: Sendable {
         case .settling, .stopped: break
         }
         member.noteCommitted()
+    }
+
+    /// Tells the connections when this server has last heard its leader, or as a leader its quorum.
+    private mutating func noteLeaderContact() {
+        guard member.server.role.hasQuorum else { return }
+        switch role {
+        case .leading(let box):
+            member.server.heardLeader(at: box.value.hub.machine.quorumHeardAt(now: member.now))
+        case .learning(let box): member.server.heardLeader(at: box.value.machine.leaderHeardAt)
+        case .standalone, .settling, .looking, .stopped: break
+        }
     }
 
     private mutating func perform(_ action: Elector.Action) {
@@ -496,6 +508,7 @@ package struct ReplicaMachine: Sendable {
     private mutating func endRole(for next: ReplicaRole) {
         let isStopping = member.storage.isStopping
         member.noteCommitted(onDisk: isStopping)
+        noteLeaderContact()
         member.server.metrics.stoppedServing(now: member.now)
         role.asLeader { $0.hub.end(&member) }
         role.asLearner { $0.end(&member) }

@@ -136,6 +136,7 @@ package struct ServerMachine: Sendable {
     mutating func tick(at moment: Moment) {
         advance(to: moment)
         connections.budget.beginTurn()
+        connections.closeUnvouched()
         if let zxid = unapplied.take() { committed(through: zxid, at: moment) }
         for _ in 0..<connections.budget.waitingCount {
             guard let id = connections.budget.nextWaiting() else { break }
@@ -160,11 +161,12 @@ package struct ServerMachine: Sendable {
     ///
     /// - Parameters:
     ///   - epochStart: the epoch's zxid with counter 0, which precedes the leader's first transaction.
+    ///   - pingMilliseconds: the longest time between two PINGs of the leader; `nil` if there is no leader.
     ///   - leaderRevalidation: on a learner, the level from its leader's ``LeaderInfo``.
     ///   - isRelayed: whether this server is an observer that learns from a follower.
     mutating func startServing(
-        as role: ServingRole, epochStart: Zxid? = nil, leaderRevalidation: RevalidationLevel = .plain,
-        isRelayed: Bool = false, at moment: Moment
+        as role: ServingRole, epochStart: Zxid? = nil, pingMilliseconds: Int64? = nil,
+        leaderRevalidation: RevalidationLevel = .plain, isRelayed: Bool = false, at moment: Moment
     ) {
         advance(to: moment)
         if let epochStart { withTree { $0.beginEpoch(at: epochStart) } }
@@ -178,6 +180,7 @@ package struct ServerMachine: Sendable {
         sessions.beforeLogin = ExtensionBeforeLogin(as: role, leader: leaderRevalidation, isRelayed: isRelayed)
         sessions.become(role, now: now, &pipeline)
         handshake.leaderFound(now: now)
+        connections.contact.begin(pingMilliseconds: pingMilliseconds, now: now)
         if role == .leader, !options.leaderServesClients { connections.closeSessions(.leaderDoesNotServe) }
         for slot in connections.keptSlots {
             guard let session = connections[slot].session, !sessions.local.contains(session) else {
@@ -209,6 +212,9 @@ package struct ServerMachine: Sendable {
         sessions.become(.none, now: now, &pipeline)
         authenticator.audit.abandon()
     }
+
+    /// Records when this server has last heard its leader, or as a leader its quorum.
+    mutating func heardLeader(at moment: Instant) { connections.contact.heard(at: moment) }
 
     /// Gives up the connections that wait for the next leader.
     mutating func closeKeptConnections() { for slot in connections.keptSlots { connections.close(slot, .notServing) } }

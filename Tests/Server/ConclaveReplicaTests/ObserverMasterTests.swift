@@ -55,6 +55,28 @@ struct ObserverMasterTests {
         #expect(alone.role(2) == .observer && alone.master(of: 2) == 1)
     }
 
+    @Test("An observer whose follower hangs serves again within a second", arguments: [3, 5])
+    func hungFollower(voters: Int) throws {
+        var (ring, _) = try Self.ring(voters + 1, observers: 1)
+        let observer = ServerID(rawValue: Int64(voters + 1))
+        let hung = try #require(ring.master(of: observer))
+        ring.silence(hung)
+        ring.advance(milliseconds: 1_000)
+        #expect(ring.roles[voters].suffix(2) == [.none, .observer])
+        #expect(ring.hasSaid(observer, "nothing was heard from server \(hung)"))
+    }
+
+    @Test("The leader's pulses do not keep an observer waiting for a follower that hangs before it has answered")
+    func hungBeforeJoining() throws {
+        var (ring, _) = try Self.ring(4, observers: 1)
+        let hung = try #require(ring.master(of: 4))
+        ring.cut(4)
+        ring.silence(hung)
+        ring.heal()
+        ring.advance(milliseconds: 3_000)
+        #expect(ring.role(4) == .observer)
+    }
+
     @Test(
         "A follower rejects a write on a session's old connection after the session moved to its observer",
         arguments: [false, true])

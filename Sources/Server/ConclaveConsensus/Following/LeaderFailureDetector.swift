@@ -7,6 +7,8 @@ struct LeaderFailureDetector: Sendable {
     /// Whether the leader answers pulses on the election port, so that it can be monitored while the quorum port is
     /// silent.
     var answersPulses = false
+    /// The ``PingLag`` of the latest PING.
+    var lagMilliseconds: Int64 = 0
     private var missedBeats = 0
     /// When the leader was last heard, or when the last missed heartbeat was counted.
     private var countedAt: Instant

@@ -65,6 +65,9 @@ package struct LearnerMachine: Sendable {
     /// The MOVED that preceded UPTODATE; `nil` if the leader does not announce moves.
     package private(set) var firstMove: SessionMove?
 
+    /// The server that was dialled last, which is the leader or, for an observer, possibly a follower.
+    package var master: ServerID?
+
     private(set) var phase = Phase.connecting
     private var dialer: LeaderDialer
     private var discovery: EpochDiscovery
@@ -133,6 +136,10 @@ package struct LearnerMachine: Sendable {
     package var isConnecting: Bool { phase == .connecting }
     /// Whether the leader's first packet, LEADERINFO, is still missing.
     package var hasNotReachedLeader: Bool { epoch == 0 }
+    /// When the leader was last heard, less the ``PingLag`` that it or a relay has reported.
+    package var leaderHeardAt: Instant { detector.silentSince.advanced(byMilliseconds: -detector.lagMilliseconds) }
+    /// The longest time between two PINGs of the leader.
+    package var pingMilliseconds: Int64 { options.pingMilliseconds(beatMilliseconds: detector.beatMilliseconds) }
     /// The size of the buffered packets that wait for the disk or for the next commit step.
     package var waitingBytes: Int { readsPackets && !hasMoreToTake ? 0 : packets.pendingBytes }
 
@@ -290,7 +297,9 @@ package struct LearnerMachine: Sendable {
         case .commit: commit(packet.zxid, designatedLeader: nil)
         case .inform: inform(packet.payload, zxid: packet.zxid, designatedLeader: nil)
         case .commitAndActivate, .informAndActivate: receivedActivation(packet)
-        case .ping: receivedPing(packet.zxid, now: now)
+        case .ping:
+            detector.lagMilliseconds = PingLag.milliseconds(in: packet.data)
+            receivedPing(packet.zxid, now: now)
         case .newLeader: receivedNewLeader(packet)
         case .upToDate:
             detector.answered(now: now)
@@ -768,7 +777,7 @@ package struct LearnerMachine: Sendable {
         }
     }
 
-    /// The leader has sent a pulse on the election port.
+    /// The server that this learner dials has sent a pulse on the election port.
     ///
     /// A pulse counts as a heartbeat in two cases. Before UPTODATE, the leader may have nothing to send on the quorum
     /// connection. In the middle of a packet, a lost segment blocks that connection until TCP retransmits it.
@@ -780,8 +789,8 @@ package struct LearnerMachine: Sendable {
         if countsPulses { detector.heard(now: now) }
     }
 
-    /// Whether a pulse counts as a heartbeat now. A serving observer never counts one, because its packets may come
-    /// from a follower.
+    /// Whether a pulse counts as a heartbeat now. A serving observer never counts one, because it can turn to
+    /// another server without an election.
     private var countsPulses: Bool { !isServing || role == .participant && packets.pendingBytes > 0 }
 
     /// Counts a missed heartbeat, and abandons the leader when `limit` beats are missing in a row.
@@ -791,7 +800,8 @@ package struct LearnerMachine: Sendable {
     }
 
     private mutating func endForSilence(now: Instant) {
-        end("nothing was heard from server \(leader) for \(now.milliseconds(since: detector.silentSince)) ms")
+        let silence = now.milliseconds(since: detector.silentSince)
+        end("nothing was heard from server \(master ?? leader) for \(silence) ms")
     }
 
     // MARK: Shared helpers

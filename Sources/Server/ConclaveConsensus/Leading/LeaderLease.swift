@@ -27,6 +27,8 @@ struct LeaderLease: Sendable {
     private let percent: Int64
     private(set) var followedAt: Instant?
     private(set) var end: Instant?
+    /// When the quorum, or a relay's leader, was last heard. Unlike `followedAt`, it outlasts the followers' connections.
+    private var heardAt = Instant.start
     private(set) var lastPing = Instant.start
     /// When to send an extra ping, outside the regular heartbeats.
     private(set) var nextPing = Instant.distantFuture
@@ -48,7 +50,12 @@ struct LeaderLease: Sendable {
         end = latest { $0.followedAt.advanced(byMilliseconds: min(milliseconds, $0.leaseMilliseconds) * percent / 100) }
     }
 
+    mutating func heard(at moment: Instant) { heardAt = max(heardAt, moment) }
+
+    func lastHeard(now: Instant) -> Instant { max(heardAt, min(now, followedAt ?? .start)) }
+
     mutating func pinged(now: Instant) {
+        heardAt = lastHeard(now: now)
         lastPing = now
         nextPing = renewal
     }

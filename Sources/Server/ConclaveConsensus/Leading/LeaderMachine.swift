@@ -564,6 +564,7 @@ package struct LeaderMachine: Sendable {
         phase = .leading
         tracker.skip(to: epochStart)
         passes = 0
+        lease.heard(at: now)
         updateLease()
         let leader = quorum.designatedLeader(among: Array(supporters)) { tracker.acknowledged(by: $0) ?? .zero }
         if leader == options.myID {
@@ -857,7 +858,10 @@ package struct LeaderMachine: Sendable {
 
     private mutating func pingAll(now: Instant) {
         lease.pinged(now: now)
-        let ping = QuorumPacket(.ping, zxid: tracker.lastProposed).bytes
+        // A quorum can have answered only the previous PING, which does not make this leader late.
+        let interval = isRelay ? 0 : pingMilliseconds
+        let lag = PingLag.data(milliseconds: now.milliseconds(since: lease.lastHeard(now: now)) - interval)
+        let ping = QuorumPacket(.ping, zxid: tracker.lastProposed, data: lag).bytes
         for slot in learners.indices { learners[slot].ping(ping, now: now, into: &actions) }
     }
 
@@ -920,6 +924,12 @@ package struct LeaderMachine: Sendable {
     /// other leader existed before that time, so a session that was active then cannot expire before its timeout.
     package var followedAt: Instant? { phase == .leading ? lease.followedAt : nil }
 
+    /// When a quorum was last known to follow this leader, which is at least the time at which it began to lead.
+    package func quorumHeardAt(now: Instant) -> Instant { lease.lastHeard(now: now) }
+
+    /// The longest time between two PINGs.
+    package var pingMilliseconds: Int64 { options.pingMilliseconds(beatMilliseconds: options.beatMilliseconds) }
+
     /// The end of the lease. No other server can begin to lead before this time.
     package var leadsThrough: Instant { phase == .leading ? lease.end ?? .start : .start }
 
@@ -965,6 +975,9 @@ package struct LeaderMachine: Sendable {
         learners[slot].stream.send(ConnectedLearner.syncAnswer, into: &actions)
         removeClosedLearners()
     }
+
+    /// Tells a relay when its server has last heard the leader; see ``PingLag``.
+    package mutating func leaderWasHeard(at moment: Instant) { lease.heard(at: moment) }
 
     /// Tells a relay that a new configuration is in force.
     package mutating func adopted(_ next: EnsembleConfiguration) { quorum.install(next) }

@@ -17,6 +17,7 @@ struct ConnectionTable: Sendable {
     var budget: TurnBudget
     /// The clients' watches. A watcher's id is the raw value of its connection id.
     var watches: WatchTable
+    var contact = LeaderContact()
 
     private let options: ServerOptions
     private var slots: [ClientConnection] = []
@@ -117,11 +118,12 @@ struct ConnectionTable: Sendable {
         for slot in slots.indices where slots[slot].session != nil { close(slot, reason) }
     }
 
-    /// When to call ``takeLatePings()`` or ``closeSilent()``. The latter is due on whole seconds, so that the deadline
-    /// does not move with every event.
+    /// When to call ``takeLatePings()``, ``closeUnvouched()`` or ``closeSilent()``. The last is due on whole seconds, so
+    /// that the deadline does not move with every event.
     var nextDeadline: Instant {
-        guard freshCount > 0 || !logins.isEmpty else { return pingsDue }
-        return min(pingsDue, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000))
+        let due = min(pingsDue, contact.deadline)
+        guard freshCount > 0 || !logins.isEmpty else { return due }
+        return min(due, Instant(milliseconds: (now.milliseconds / 1000 + 1) * 1000))
     }
 
     /// Closes the connections that have not sent a connect request, or completed a required login, in time.
@@ -130,6 +132,21 @@ struct ConnectionTable: Sendable {
         guard freshCount > 0 else { return }
         for slot in slots.indices {
             if case .fresh(let deadline) = slots[slot].phase, deadline <= now { close(slot, .noSessionInTime) }
+        }
+    }
+
+    /// Closes the connections whose sessions the leader may be about to expire; see ``LeaderContact``.
+    mutating func closeUnvouched() {
+        guard now >= contact.deadline else { return }
+        contact.removeAll()
+        for slot in slots.indices {
+            guard case .established = slots[slot].phase else { continue }
+            let timeout = slots[slot].sessionTimeoutMilliseconds
+            if now >= contact.end(of: timeout) {
+                close(slot, .notServing)
+            } else {
+                contact.add(timeoutMilliseconds: timeout)
+            }
         }
     }
 
@@ -259,6 +276,7 @@ struct ConnectionTable: Sendable {
         }
         close(session: session, .sessionMoved(session))
         enter(.established(session), slot)
+        contact.add(timeoutMilliseconds: timeoutMilliseconds)
         setTimeout(timeoutMilliseconds, slot)
         if told == nil { respond(with: session, isReadOnly: isReadOnly, slot) }
     }

@@ -10,6 +10,8 @@ import ConclaveWire
 struct Candidacy: Sendable {
     /// The successor that the previous leader designated when a reconfiguration removed it.
     var designated: ServerID?
+    /// The follower that this observer has left, and does not dial again before it has served.
+    var abandonedFollower: ServerID?
     /// The election's result. It takes effect when storage is idle and the lease has expired.
     private(set) var decision: (leader: ServerID, state: PeerState)?
     /// The end of the lease that this server has granted to a leader. It takes no other role before then.
@@ -95,7 +97,7 @@ struct Candidacy: Sendable {
         return dials
     }
 
-    mutating func served() { (attemptSince, failures, unreached, dials) = (nil, 0, nil, 0) }
+    mutating func served() { (attemptSince, failures, unreached, dials, abandonedFollower) = (nil, 0, nil, 0, nil) }
 
     /// Records that a role has ended, or that this server did not take the role to which it was elected.
     mutating func ended(following followed: ServerID? = nil, hasReached: Bool = true, now: Instant) {

@@ -132,7 +132,9 @@ struct Leading: Sendable {
             member.history.joined(hub.machine.naming?.trail)
             member.updateHistory()
             member.moves = hub.machine.moveCount
-            member.serve(as: .leader, in: epoch, hasMissedNoMove: hub.machine.hasMissedNoMove)
+            member.serve(
+                as: .leader, in: epoch, pingMilliseconds: hub.machine.pingMilliseconds,
+                hasMissedNoMove: hub.machine.hasMissedNoMove)
             refreshView(&member)
             if beginsHistory {
                 member.actions.log(.warning, FirstEpoch.announcement(of: epoch, at: member.moment.wall))

@@ -13,8 +13,6 @@ struct Learning: Sendable {
     var machine: LearnerMachine
     /// The observers that this follower serves in order to relieve the leader (`observerMasterPort`).
     var relay: LearnerHub?
-    /// The server that was dialled last, which is the leader or, for an observer, possibly a follower.
-    private var master: ServerID?
     private var link: LinkID?
     /// The connection from which nothing is read at the moment.
     private var pausedLink: LinkID?
@@ -54,7 +52,10 @@ struct Learning: Sendable {
 
     /// Closes all connections. Observers are first sent the pending commits, which may designate the next leader.
     mutating func end(_ member: inout Member) {
-        if let link { member.close(link, "the role has ended") }
+        if let link {
+            member.close(link, "the role has ended")
+            if machine.master != machine.leader { member.candidacy.abandonedFollower = machine.master }
+        }
         for action in relay?.machine.takeActions() ?? [] {
             switch action {
             case .send(let link, let bytes), .sendLater(let link, let bytes):
@@ -70,14 +71,14 @@ struct Learning: Sendable {
     /// Handles a completed dial, which may have been started for an earlier role.
     /// - Returns: whether the connection is still needed.
     mutating func dialled(_ server: ServerID, _ link: LinkID, now: Instant) -> Bool {
-        guard server == master, machine.isConnecting, self.link == nil else { return false }
+        guard server == machine.master, machine.isConnecting, self.link == nil else { return false }
         self.link = link
         machine.connected(now: now)
         return true
     }
 
     mutating func dialFailed(_ server: ServerID, reason: String, now: Instant) {
-        if server == master { machine.connectFailed(reason: reason, now: now) }
+        if server == machine.master { machine.connectFailed(reason: reason, now: now) }
     }
 
     mutating func received(_ bytes: Span<UInt8>, on link: LinkID, now: Instant) {
@@ -94,19 +95,23 @@ struct Learning: Sendable {
         machine.closed(now: now)
     }
 
-    /// Tells the machine that its leader answers pulses, if it does.
+    /// Tells the machine that the server which it dials answers pulses, if it does. The leader's pulses say nothing
+    /// about a follower from which an observer learns.
     mutating func pulsed(_ server: ServerID, _ member: Member) {
-        guard server == machine.leader, let settings = member.elector.monitor.settings(of: server) else { return }
+        guard server == machine.master ?? machine.leader, let settings = member.elector.monitor.settings(of: server)
+        else { return }
         machine.leaderPulsed(timeoutMilliseconds: settings.leaderTimeoutMilliseconds, now: member.now)
     }
 
     /// Dials the leader. If `observerMasterPort` is set, an observer first tries the followers in turn.
     private mutating func dial(_ member: inout Member) {
         let (configuration, attempt) = (member.membership.configuration, member.candidacy.countDial())
-        let followers = configuration.members.filter { $0.role == .participant && $0.id != machine.leader }
+        let followers = configuration.members.filter {
+            $0.role == .participant && $0.id != machine.leader && $0.id != member.candidacy.abandonedFollower
+        }
         let turn = followers.isEmpty ? 0 : attempt % (followers.count + (attempt < Self.followerTries ? 0 : 1))
         guard machine.role == .observer, turn < followers.count, let port = member.options.observerPort else {
-            master = machine.leader
+            machine.master = machine.leader
             let addresses = configuration.member(machine.leader)?.addresses.map {
                 PeerAddress(host: $0.host, port: $0.quorumPort)
             }
@@ -114,7 +119,7 @@ struct Learning: Sendable {
         }
         // The offset by server id spreads the observers over the followers.
         let follower = followers[(Int(member.options.myID.rawValue & 0xFFFF) + turn) % followers.count]
-        master = follower.id
+        machine.master = follower.id
         let addresses = follower.addresses.map { PeerAddress(host: $0.host, port: port) }
         member.actions.append(.link(.dial(.observers, follower.id, addresses)))
     }
@@ -160,7 +165,11 @@ struct Learning: Sendable {
             let roundTrip = member.elector.monitor.roundTripMilliseconds(to: machine.leader)
             machine.tick(now: now, extraBeats: member.extraBeats(roundTripMilliseconds: roundTrip))
         }
-        if let deadline = relay?.machine.nextDeadline, now >= deadline { relay?.machine.tick(now: now) }
+        if let deadline = relay?.machine.nextDeadline, now >= deadline {
+            let heardAt = machine.leaderHeardAt
+            relay?.machine.leaderWasHeard(at: heardAt)
+            relay?.machine.tick(now: now)
+        }
         guard now >= stallDeadline(member) else { return nil }
         return
             "stopped following the leader: disk stall: a write has waited \(member.options.syncMilliseconds) ms for its sync"
@@ -250,7 +259,7 @@ struct Learning: Sendable {
         case .activates(let leader): activating = leader
         case .connect: dial(&member)
         case .send(let bytes): if let link { member.actions.append(.link(.send(link, bytes))) }
-        case .askForPulse: member.elector.ask(machine.leader, now: now)
+        case .askForPulse: member.elector.ask(machine.master ?? machine.leader, now: now)
         case .saveAcceptedEpoch(let epoch): member.promise(epoch)
         case .saveCurrentEpoch(let epoch): member.adoptEpoch(epoch, trail: machine.offer?.trail)
         case .saveClaim(let claim):
@@ -340,7 +349,8 @@ struct Learning: Sendable {
         member.recordSoleVoter()
         member.moves = machine.firstMove.map { MoveCount(epoch: epoch, count: $0.count) } ?? .unknown
         member.serve(
-            as: role, in: epoch, leaderRevalidation: machine.leaderRevalidation, isRelayed: master != machine.leader,
+            as: role, in: epoch, pingMilliseconds: machine.pingMilliseconds,
+            leaderRevalidation: machine.leaderRevalidation, isRelayed: machine.master != machine.leader,
             hasMissedNoMove: machine.firstMove?.hasMissedNone == true)
         member.actions.log(.info, "this server follows server \(machine.leader) in epoch \(epoch)", .following)
         if member.options.observerPort != nil, role == .follower {

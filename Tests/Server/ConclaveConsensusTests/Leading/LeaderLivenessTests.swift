@@ -226,8 +226,9 @@ struct LeaderLivenessTests {
         #expect(leader.packets(links[0]) == [ping])
         #expect(leader.packets(late) == [ping])
         #expect(leader.packets(waiting) == [])
+        // No quorum has answered that ping, so the next one says that an answer is a second overdue.
         leader.advance(milliseconds: 1000)
-        #expect(leader.packets(links[0]) == [ping])
+        #expect(leader.packets(links[0]) == [QuorumPacket(.ping, zxid: zxid(1, 1), data: [0, 0, 3, 0xE8])])
     }
 
     @Test("A leader sends no pings before it is active")

@@ -187,6 +187,9 @@ struct ConsoleHandler {
                 throw HTTPError(400, "each line must be SCHEME:ID:RIGHTS, with rights out of cdrwa")
             }
             let id = parts.dropFirst().dropLast().joined(separator: ":")
+            guard parts[0] != "digest" || DigestIdentity.isWellFormed(id) else {
+                throw HTTPError(400, DigestIdentity.requirement)
+            }
             return ACL(Permissions(rights), for: Identity(scheme: String(parts[0]), id: id))
         }
     }

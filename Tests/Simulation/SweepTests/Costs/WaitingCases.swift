@@ -141,6 +141,17 @@ extension CostCase {
             defer { withExtendedLifetime(generators) {} }
             return try await bench.countOutage(per: bench.size)
         },
+        CostCase(name: "double-barrier/late") { bench in
+            let barriers = try await bench.clients(bench.size).map {
+                DoubleBarrier($0, at: CostBench.path, count: bench.size)
+            }
+            var members: [DoubleBarrierMember] = []
+            for task in barriers.map({ barrier in startTask { try await barrier.enter() } }) {
+                members.append(try await task.value)
+            }
+            defer { withExtendedLifetime(members) {} }
+            return try await bench.count(per: 1) { members.append(try await barriers[0].enter()) }
+        },
     ]
 
     /// Counts the traffic of each member in each of three rounds.

@@ -12,7 +12,7 @@ package enum Excuse: String, CaseIterable, Sendable {
         case .emptyServerListsItself:
             "a server without data lists no other voter, which is how a new single server looks"
         case .wipedMajority:
-            "two wholly wiped members start while the third is down, which is how a first start looks"
+            "two wholly wiped members start while the third is down, after a trial or with the file initialize"
         case .noDataLeft: "all members answer and none has data, so they begin a history and warn of it"
         }
     }

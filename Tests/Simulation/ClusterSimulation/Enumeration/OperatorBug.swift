@@ -2,8 +2,8 @@
 package enum OperatorBug: String, CaseIterable, Sendable {
     /// After a decision that drops writes, the next leader only increments the epoch, so that earlier tokens are issued again.
     case reusesEpochs
-    /// Two members that have lost their `version-2` serve an empty tree at once.
-    case forgetsMembership
+    /// Two members that have lost their volumes serve an empty tree while the third is down.
+    case beginsWithMajority
     /// `continue-alone` takes effect although the start is refused.
     case decidesBeforeRefusing
     /// A restored member that lists only itself leads beside the others.
@@ -25,7 +25,7 @@ package enum OperatorBug: String, CaseIterable, Sendable {
     var actions: [OperatorStep.Action] {
         switch self {
         case .reusesEpochs: [.continueAlone, .listSelf]
-        case .forgetsMembership: [.wipeVersion2, .startWithout]
+        case .beginsWithMajority: [.wipe, .startWithout]
         case .decidesBeforeRefusing: [.continueAlone, .cancel, .start]
         case .restoresWithoutVoters: [.restoreAll, .listSelf, .listNone]
         case .forgetsLogDirectory: [.moveLogs, .oldConfiguration, .startWithout]

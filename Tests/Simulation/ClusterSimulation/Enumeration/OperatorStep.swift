@@ -42,7 +42,8 @@ package struct OperatorStep: Hashable, Sendable, CustomStringConvertible {
         case age
         /// Replaces the disks of the two other members.
         case wipeOthers = "wipe-others"
-        /// Like `start-late`, after the two other members have been started twice without this one.
+        /// Like `start-late`, after the two other members have been started twice without this one. If both are wiped,
+        /// the operator permits their first start.
         case startMuchLater = "start-much-later"
         /// As the first step: the ensemble is recovered from member 3 and takes a write. Its disks from just before
         /// that become the old copies.

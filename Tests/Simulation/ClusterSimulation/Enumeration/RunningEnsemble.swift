@@ -164,7 +164,7 @@ final class RunningEnsemble {
     private func plantBug(in server: OperatedServer) {
         switch state.planted {
         case .reusesEpochs: server.misread = { $0.history.mark.mustSkip = false }
-        case .forgetsMembership: server.misread = { $0.history.mark.hasJoined = false }
+        case .beginsWithMajority: server.misread = { if $0.soundness == .empty { $0.soundness = .whole } }
         case .hidesSnapshots: server.misread = { $0.lastIntactWrite = nil }
         case .forgetsRivalEpoch:
             guard var record = state.members[Int(server.id.rawValue) - 1].files.record, record.rivalEpoch > 0 else {
@@ -417,6 +417,7 @@ final class RunningEnsemble {
         let heard = servers.indices.filter { servers[$0].isRunning && state.members[$0].list == .all }
         guard heard.allSatisfy({ state.members[$0].survivingWrites.isEmpty }) else { return nil }
         if heard.count == 3 { return .noDataLeft }
-        return side.members.count { state.members[$0].past == .wiped } > 1 ? .wipedMajority : nil
+        let wiped = side.members.map { state.members[$0] }.filter { $0.past == .wiped }
+        return wiped.count > 1 && wiped.contains { $0.isFounder || $0.isTrial || $0.isApache } ? .wipedMajority : nil
     }
 }

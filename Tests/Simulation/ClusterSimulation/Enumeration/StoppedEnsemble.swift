@@ -152,6 +152,10 @@ struct StoppedEnsemble: Sendable {
             case .age: (time, isAged) = (time + 30 * 86_400_000, true)
             case .wipeOthers: for other in members.indices where other != index { members[other].wipe(other) }
             case .startMuchLater:
+                let others = members.indices.filter { $0 != index }
+                if others.allSatisfy({ members[$0].past == .wiped }) {
+                    for other in others { members[other].permitFirstStart() }
+                }
                 for action in [OperatorStep.Action.startWithout, .startWithout, .startLate] {
                     self = after(OperatorStep(action, index), trace: trace)
                 }

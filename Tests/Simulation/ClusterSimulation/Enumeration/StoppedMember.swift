@@ -20,6 +20,8 @@ struct StoppedMember: Sendable {
     var isApache = false
     /// Whether the disk was wholly wiped for a trial, and has not served in the ensemble since.
     var isTrial = false
+    /// Whether the operator has permitted a first start with the file `initialize` since the disk was wiped.
+    private(set) var isFounder = false
     var past = Past.ordinary
     /// The number of the first write that was acknowledged after this member had left its ensemble.
     var aloneSince = 0
@@ -53,7 +55,14 @@ struct StoppedMember: Sendable {
         var empty = SimulatedDisk()
         empty.put(Array("\(index + 1)\n".utf8), at: "/data/" + FileName.serverID)
         replace(empty)
-        (past, isTrial) = (.wiped, false)
+        (past, isTrial, isFounder) = (.wiped, false, false)
+    }
+
+    mutating func permitFirstStart() {
+        var next = disk
+        next.put([], at: logDirectory + "/" + FileName.initialize)
+        replace(next)
+        isFounder = true
     }
 
     /// Moves the files `log.*`, as Apache's manual says, and sets `dataLogDir`.

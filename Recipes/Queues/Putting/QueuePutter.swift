@@ -232,7 +232,7 @@ final class QueuePutter: QueuePart {
         // If the watch has ended, return; the next call of `waitForRoom` sets a new one.
         while (try? watch.takeUnread()) != nil, try await count() > most {
             watch.whenUnread(attempt.waker)
-            _ = try await attempt.wait(upTo: FullListing.recheck)
+            _ = try await attempt.wait(recheckingAfter: FullListing.recheck)
         }
     }
 }

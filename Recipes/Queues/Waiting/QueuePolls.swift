@@ -127,11 +127,13 @@ final class QueuePolls: SessionLocal {
     // MARK: - Polling
 
     private func alarm(for client: ZooKeeperClient, in series: Int) -> Alarm {
-        client.runtime.alarm(at: client.runtime.now.advanced(by: Self.interval)) { [self, weak client] in
-            guard let client else { return }
-            Task.detached(executorPreference: client.runtime.executor) { [self] in
-                await poll(with: client)
-                state.withLock { if $0.series == series { $0.alarm = alarm(for: client, in: series) } }
+        Upkeep.$isRunning.withValue(true) {
+            client.runtime.alarm(at: client.runtime.now.advanced(by: Self.interval)) { [self, weak client] in
+                guard let client else { return }
+                Task.detached(executorPreference: client.runtime.executor) { [self] in
+                    await poll(with: client)
+                    state.withLock { if $0.series == series { $0.alarm = alarm(for: client, in: series) } }
+                }
             }
         }
     }

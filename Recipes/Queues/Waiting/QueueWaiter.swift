@@ -116,9 +116,12 @@ struct QueueWaiter: QueuePart {
             return
         }
         let end = limit.map(client.runtime.now.advanced(by:)) ?? .distantFuture
-        while try await attempt.wait(upTo: min(FullListing.recheck, end.duration(since: client.runtime.now))) == nil {
-            guard client.runtime.now < end, try await client.exists(nodes.items)?.pzxid == known else { return }
+        while end.duration(since: client.runtime.now) > FullListing.recheck {
+            guard try await attempt.wait(recheckingAfter: FullListing.recheck) == nil,
+                try await client.exists(nodes.items)?.pzxid == known
+            else { return }
         }
+        _ = try await attempt.wait(upTo: max(.zero, end.duration(since: client.runtime.now)))
     }
 }
 

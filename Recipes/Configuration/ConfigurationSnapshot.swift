@@ -67,7 +67,8 @@ public struct ConfigurationDraft: Sendable {
     }
 
     private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
-        content[NodeName(key)] = try coding.bytes(publishing: value, over: content[NodeName(key)], in: "the key \(key)")
+        let name = NodeName(key)
+        content[name] = try coding.bytes(publishing: value, over: content[name], in: "the key \(key)", isEdit: true)
     }
 
     /// Removes a key.

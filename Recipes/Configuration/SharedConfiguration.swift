@@ -56,6 +56,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// The last known good revision and the session that saw it. Without a session, any revision replaces it.
     private let known = Mutex<(valid: Valid, session: SessionID?)?>(nil)
     private let backup: ConfigurationBackup?
+    /// Concurrent publications take turns, because all but one would have to read and write again.
+    private let publishing = FairMutex()
 
     /// Creates a handle for the value at a path, and loads the backup file if there is one.
     ///
@@ -135,8 +137,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Writes a new revision and notifies every subscriber.
     ///
-    /// Stored JSON fields that this type does not know are kept as in ``update(_:)``, unless the client may not read
-    /// the node. A field that is `nil` is written as `null`, so that no reader replaces it with its default.
+    /// Stored JSON fields that this type does not know are kept, unless the client may not read the node. A field that
+    /// is `nil` is written as `null`, so that no reader replaces it with its default.
     ///
     /// - Parameters:
     ///   - value: the new value.
@@ -152,26 +154,33 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         try options.validation?(value)
         let whole = try coding.bytes(publishing: value, over: nil, in: path)
         // Texts, numbers and bytes have no fields, so they are written without reading the node.
-        while expectation != .nothing, coding.hasFields(value, encodedAs: whole) {
-            let old: NodeData?
+        guard expectation != .nothing, let fields = coding.fields(of: value, as: whole) else {
+            return try await publish(value, as: whole, expecting: expectation)
+        }
+        try await publishing.take(by: Deadline(after: nil, on: sessions.runtime), path: path)
+        defer { publishing.pass() }
+        let isBlind = expectation == .anything
+        for conflicts in 1... {
+            var old: NodeData?
             do {
-                old = try await read(expectation == .anything ? .sequential : .latest)?.node
+                old = try await read(isBlind ? .sequential : .latest)?.node
+                guard old != nil || isBlind else { break }
+                if let old { try expectation.require(of: old.stat, at: path) }
+                // Decoding takes long, and gives other writers time to win. It is needless if no field can be unknown.
+                let isCovered = old.flatMap { JSONTree($0.bytes) }?.fieldPaths().isSubset(of: fields) ?? (old == nil)
+                let bytes = isCovered ? whole : try coding.bytes(publishing: value, over: old?.bytes, in: path)
+                if let new = try await replace(old, with: value, as: bytes, mayRetry: isBlind) { return new }
             } catch {
-                if error.code == .noAuth { break }
-                throw error
+                // A client that may neither read nor create the node may still write it.
+                guard old == nil, (error as? ZooKeeperError)?.code == .noAuth else { throw error }
+                break
             }
-            guard old != nil || expectation == .anything else { break }
-            if let old { try expectation.require(of: old.stat, at: path) }
-            let bytes = try old.map { try coding.bytes(publishing: value, over: $0.bytes, in: path) } ?? whole
-            if let new = try await replace(old, with: value, as: bytes, mayRetry: expectation == .anything) {
-                return new
-            }
+            await CounterNode.backOff(afterConflicts: conflicts, on: sessions.runtime)
         }
         return try await publish(value, as: whole, expecting: expectation)
     }
 
-    /// Publishes bytes that were derived from `old`. Returns `nil` if another client has written since, so that
-    /// retrying cannot livelock.
+    /// Publishes bytes that were derived from `old`. Returns `nil` if another client has written since.
     private func replace(
         _ old: NodeData?, with value: Value, as bytes: [UInt8], mayRetry: Bool = true
     ) async throws(ZooKeeperError) -> ConfigurationRevision<Value>? {

@@ -85,6 +85,13 @@ struct CounterNode: Hashable, Sendable {
         return .microseconds(random % UInt64(longest) + 1)
     }
 
+    /// Sleeps for the backoff after `count` conflicts.
+    static func backOff(afterConflicts count: Int, on runtime: any ClientRuntime) async {
+        guard let pause = pause(afterConflicts: count, random: runtime.random()) else { return }
+        // The sleep throws only on cancellation, which the caller's next request reports.
+        try? await runtime.sleep(for: pause)
+    }
+
     func decode(_ node: NodeData) throws(ZooKeeperError) -> (number: Int64, form: CounterForm) {
         guard let counter = CounterForm.decode(node.bytes) else {
             throw IDNodes.noCounter(node.bytes, at: path, for: "a counter")

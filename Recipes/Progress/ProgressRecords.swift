@@ -111,10 +111,7 @@ struct ProgressRecords: Sendable {
                 // Another worker has changed the tally or the record, so one of the contenders always makes progress.
                 conflicts += 1
             }
-            if let pause = CounterNode.pause(afterConflicts: conflicts, random: client.runtime.random()) {
-                // The sleep throws only on cancellation, which the next request reports.
-                try? await client.runtime.sleep(for: pause)
-            }
+            await CounterNode.backOff(afterConflicts: conflicts, on: client.runtime)
         }
     }
 

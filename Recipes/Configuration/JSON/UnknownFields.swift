@@ -8,6 +8,8 @@ import ConclaveCore
 struct UnknownFields {
     /// See ``StoredSpelling/trustsOrder``.
     let trustsOrder: Bool
+    /// Whether an unchanged value stays as it is stored, even one that the type decodes to a fallback.
+    var keepsSpelling = true
 
     /// An entry of a dictionary whose keys are neither `String` nor `Int`. `Codable` writes such a dictionary as a list
     /// of alternating keys and values, in an arbitrary order.
@@ -28,7 +30,7 @@ struct UnknownFields {
         "the elements of a stored list have fields that this type does not know, and after the change it is "
             + "unclear to which elements they belong; change the list with a version that knows all its fields")
 
-    /// Returns the new tree with the stored tree's unknown fields. Unchanged values keep their stored spelling.
+    /// Returns the new tree with the stored tree's unknown fields.
     ///
     /// - Throws: if a list has changed so that the unknown fields of its elements cannot be placed.
     func merge(stored: JSONTree, known: JSONTree, new: JSONTree) throws(InvalidConfiguration) -> JSONTree {
@@ -42,14 +44,14 @@ struct UnknownFields {
                 }
             }
             return .object(merged)
-        case _ where known == new: return stored
+        case _ where known == new && keepsSpelling: return stored
         case (.string, .array, .array) where stored.isTypedDuration: return new.asTypedDuration ?? new
         case (.array(let all), .array(let before), .array(let after)) where Self.exist(in: stored, known: known):
             if let known = Entry.all(in: before), let new = Entry.all(in: after) {
                 return .array(try mergeEntries(stored: Entry.all(in: all) ?? [], known: known, new: new))
             }
             return .array(try merge(stored: all, known: before, new: after))
-        case (.array, .array, .array(let after)):
+        case (.array, .array, .array(let after)) where keepsSpelling:
             let old = StoredSpelling(stored: stored, known: known, trustsOrder: trustsOrder)
             return .array(StoredSpelling.restore(old.elements, in: after))
         default: return new
@@ -116,6 +118,7 @@ struct UnknownFields {
         guard after.isEmpty || !before.contains(where: { Self.exist(in: stored[$0], known: known[$0]) }) else {
             throw Self.refusal
         }
+        guard keepsSpelling else { return merged }
         let gone = before.sorted().map {
             StoredSpelling(stored: stored[$0], known: known[$0], trustsOrder: trustsOrder)
         }
@@ -219,25 +222,23 @@ extension JSONTree {
 }
 
 extension ValueCoding {
-    /// Returns whether a value is a JSON object or list, so that a stored value of its type may have further fields.
-    func hasFields(_ value: Value, encodedAs bytes: [UInt8]) -> Bool {
-        guard !(value is String || value is [UInt8]), let tree = JSONTree(bytes) else { return false }
-        return tree.members != nil || tree.elements != nil
+    /// Returns a value's fields; `nil` unless it is a JSON object or list, of which a stored one may have more.
+    func fields(of value: Value, as bytes: [UInt8]) -> Set<[[UInt8]]>? {
+        guard !(value is String || value is [UInt8]), let tree = JSONTree(bytes) else { return nil }
+        return tree.members != nil || tree.elements != nil ? tree.fieldPaths(withNulls: true) : nil
     }
 
     /// Encodes a value that replaces the stored one, with the fields that the type does not know and a `null` for each
-    /// field that is `nil`. It throws like ``encode(_:replacing:storedAs:in:)``.
-    func bytes(publishing new: Value, over stored: [UInt8]?, in place: String) throws -> [UInt8] {
+    /// field that is `nil`. It throws if a field would be lost.
+    func bytes(publishing new: Value, over stored: [UInt8]?, in place: String, isEdit: Bool = false) throws -> [UInt8] {
         // Data that does not decode is handled below.
         if let stored, let known = try? bytes(value(stored)) {
-            return markingNils(of: new, in: try encode(new, replacing: known, storedAs: stored, in: place))
+            return markingNils(of: new, in: try encode(new, replacing: known, storedAs: stored, in: place, isEdit))
         }
         let whole = markingNils(of: new, in: try bytes(new))
-        guard let old = stored.flatMap({ JSONTree($0) }), hasFields(new, encodedAs: whole), let tree = JSONTree(whole)
-        else { return whole }
+        guard let stored, let old = JSONTree(stored), let known = fields(of: new, as: whole) else { return whole }
         // Without decoding, a newer version's field cannot be told from an entry that the new value removes.
-        let known = tree.fieldPaths(withNulls: true)
-        let nils = known.subtracting(tree.fieldPaths())
+        let nils = known.subtracting(JSONTree(whole)?.fieldPaths() ?? [])
         guard old.fieldPaths().subtracting(known).allSatisfy({ path in nils.contains { path.starts(with: $0) } }) else {
             throw InvalidConfiguration(
                 "\(place) is not updated: the stored value does not decode, and has fields that the new value lacks")
@@ -251,10 +252,11 @@ extension ValueCoding {
     /// - Parameters:
     ///   - knownBytes: the encoding of the value that `stored` decodes to.
     ///   - place: the node or key, which a refusal names.
+    ///   - isEdit: whether the values that the change has left alone stay as they are stored.
     /// - Throws: `InvalidConfiguration` if a field would be lost, or the error of the encoding.
-    func encode(_ new: Value, replacing knownBytes: [UInt8], storedAs stored: [UInt8], in place: String) throws
-        -> [UInt8]
-    {
+    func encode(
+        _ new: Value, replacing knownBytes: [UInt8], storedAs stored: [UInt8], in place: String, _ isEdit: Bool = true
+    ) throws -> [UInt8] {
         func refusal(_ reason: String) -> InvalidConfiguration { .init("\(place) is not updated: \(reason)") }
         let newBytes = try bytes(new)
         guard knownBytes != stored, let known = JSONTree(knownBytes), let changed = JSONTree(newBytes) else {
@@ -266,13 +268,10 @@ extension ValueCoding {
             throw refusal("the stored JSON is malformed or nested too deeply, so its unknown fields cannot be kept")
         }
         for trustsOrder in [true, false] {
-            let result: [UInt8]
-            do {
-                let fields = UnknownFields(trustsOrder: trustsOrder)
-                result = try fields.merge(stored: original, known: known, new: changed).bytes
-            } catch {
-                throw refusal(error.description)
-            }
+            let result = try Result { () throws(InvalidConfiguration) in
+                try UnknownFields(trustsOrder: trustsOrder, keepsSpelling: isEdit)
+                    .merge(stored: original, known: known, new: changed).bytes
+            }.mapError { refusal($0.description) }.get()
             if result == changed.bytes { return newBytes }
             // A type can read a field that it never writes, such as a former name. Keeping it could undo the change.
             if (try? JSONTree(bytes(value(result))))?.unordered == changed.unordered { return result }

@@ -94,8 +94,9 @@ struct HeldScope: Sendable {
     /// The hold with which the scope began. A downgrade replaces it with another.
     let first: Hold
     var hold: Hold { first.latest }
-    /// Lets only one of the scopes that are nested directly in this one run at a time.
-    let turns = NestedScopeMutex()
+    /// Lets only one of the scopes that are nested directly in this one run at a time. Sibling tasks share
+    /// the hold, and would not exclude each other otherwise.
+    let turns = FairMutex()
 }
 
 /// The holds of the scopes that enclose the current task, for reentrancy and deadlock detection.

@@ -144,6 +144,52 @@ struct SettingWriteTests {
         }
     }
 
+    @Test("A publication replaces a stored value that its type decodes to a fallback, and keeps unknown fields")
+    func fallback() async throws {
+        struct Access: Codable, ConfigurationValue {
+            var roles: [String]
+            init(roles: [String]) { self.roles = roles }
+            init(from decoder: any Decoder) throws {
+                let fields = try decoder.container(keyedBy: CodingKeys.self)
+                roles = try fields.decode([String].self, forKey: .roles).filter { $0 != "admin" }
+            }
+        }
+        try await Live.run { live in
+            let client = try await live.connect()
+            let texts = SharedConfiguration<String>(client, at: live.path)
+            for rest in ["", #","zone":1"#] {
+                try await texts.publish(#"{"roles":["read","admin"]\#(rest)}"#)
+                try await SharedConfiguration<Access>(client, at: live.path).publish(Access(roles: ["read"]))
+                #expect(try await Self.text(at: live.path, client) == #"{"roles":["read"]\#(rest)}"#)
+            }
+        }
+    }
+
+    @Test("Concurrent publications through one handle lose no race against each other")
+    func concurrent() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let shared = SharedConfiguration<Offer>(client, at: live.path)
+            let first = try await shared.publish(Offer()).zxid
+            try await withThrowingTaskGroup { group in
+                for price in 1...50 { group.addTask { _ = try await shared.publish(Offer(price: price)) } }
+                try await group.waitForAll()
+            }
+            let last = try #require(try await shared.current())
+            // A rejected write takes a zxid too. So do other tests, if they share a real server with this one.
+            #expect(last.version == 50 && (last.zxid.rawValue - first.rawValue < 100 || !TestClock.isVirtual))
+        }
+    }
+
+    @Test("A trial accepts a null in a field that the replica does not know, and refuses a value there")
+    func unknownNull() throws {
+        let (coding, stored) = (ValueCoding<Coded<Pool>>.configuration, Array(#"{"size":1}"#.utf8))
+        try coding.requireReading(keysOf: Array(#"{"size":2,"zone":null}"#.utf8), addedTo: stored)
+        #expect(throws: InvalidConfiguration.self) {
+            try coding.requireReading(keysOf: Array(#"{"size":2,"zone":1}"#.utf8), addedTo: stored)
+        }
+    }
+
     @Test("A client that may write a value but not read it can still publish")
     func writeOnly() async throws {
         try await Live.run { live in

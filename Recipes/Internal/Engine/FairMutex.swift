@@ -2,9 +2,8 @@ import ConclaveCore
 import ConclaveSystem
 import Synchronization
 
-/// A first-in, first-out mutex for the scopes that are nested in one scope of a reentrant lock. Sibling tasks share the
-/// outer hold, so without this mutex they would not exclude each other.
-final class NestedScopeMutex: Sendable {
+/// A first-in, first-out mutex for the tasks of one process, which may be held across a suspension.
+final class FairMutex: Sendable {
     private struct State {
         var isTaken = false
         var waiting: [OneShot<Void>] = []

@@ -59,4 +59,6 @@ extension TLSEngine {
     package static let plainClient = SecurityError("not TLS: is this a client without TLS?")
     /// The record that a TLS port sends to a client without TLS: the fatal alert `protocol_version`.
     package static let alertToPlainClient: [UInt8] = [0x15, 3, 3, 0, 2, 2, 70]
+    /// The alert `close_notify`. A peer that sends it in place of a handshake only wants to see the server close.
+    package static let farewell: [UInt8] = [0x15, 3, 3, 0, 2, 1, 0]
 }

@@ -163,7 +163,7 @@ extension TLSHandshake: ReadinessHandler {
         if role == .accepting, !hasBegun {
             switch socket.peek() {
             case .nothingYet: return
-            case .end: return peerLeft()
+            case .end, .byte(TLSEngine.farewell[0]): return peerLeft()
             case .byte(TLSEngine.firstByte):
                 if readiness.isBroken { return peerLeft() }
                 // Time spent waiting for the scheduler must not count against the peer's timeout.

@@ -75,13 +75,13 @@ struct SecureServerTests {
         }
     }
 
-    @Test("A TLS port shows that its server runs by closing a connection that ends before the handshake")
+    @Test("A TLS port shows that its server runs by closing a connection that says farewell in place of a handshake")
     func sign() async throws {
         try await folder.serve(["secureClientPort=0"] + authority.lines()) { server, _ in
             let (loop, answers) = (try ClientLoop.shared(), Mailbox<Bool>())
             loop.submit {
                 _ = Prober(
-                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", asking: .end,
+                    loop: loop, address: .loopback(port: UInt16(server.port)), host: "127.0.0.1", asking: .farewell,
                     timeoutMilliseconds: 600_000
                 ) { if case .closed = $0 { answers.put(true) } else { answers.put(false) } }
             }

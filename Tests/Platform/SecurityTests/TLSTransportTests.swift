@@ -133,7 +133,7 @@ final class TLSTransportTests: Sendable {
                 heard.put("probe")
                 _ = loop.schedule(at: loop.now.advanced(byMilliseconds: 20)) { acceptor.isPaused = false }
             }
-            prober.finishSending()
+            _ = prober.send(TLSEngine.farewell, from: 0)
         }
         await heard.until { $0.count == 2 }
         #expect(heard.values == ["probe", "begun"])

@@ -192,6 +192,11 @@ extension SessionDriver {
 
     package func checked(_ id: UInt32) { handle { $0.checked(id, now: self.runtime.turn) } }
 
+    /// Whether the session is connected to a server that is not Conclave's, and may answer a heartbeat late.
+    var lacksHeartbeats: Bool {
+        state.withLock { [.connected, .reconnected].contains($0.machine.status) && !$0.machine.confirmsPings }
+    }
+
     // MARK: Time
 
     func resetTimer() { runtime.wake(self, at: state.withLock { $0.machine.nextDeadline }) }

@@ -9,9 +9,9 @@ final class Prober: ConnectionDelegate {
         /// The four-letter word `isro`, which asks whether the server has a quorum. A server that disallows the word
         /// still replies, which shows that it is running.
         case quorum(tls: TLSSource?)
-        /// The end of the stream, and nothing before it. The kernel accepts a connection for a hung server, but only a
-        /// running server closes it. That costs a TLS port no handshake, so a crowd cannot overload it by asking.
-        case end
+        /// The TLS alert that ends a connection. The kernel or a proxy accepts a connection for a hung server, but only
+        /// a running server closes it. That costs it no handshake, so a crowd cannot overload it by asking.
+        case farewell
     }
 
     enum Outcome {
@@ -61,8 +61,7 @@ final class Prober: ConnectionDelegate {
         }
         switch question {
         case .quorum: connection?.send(Array("isro".utf8))
-        // The prober's own timer must fire first, because the connection reports its timeout as a close.
-        case .end: connection?.finish(timeoutMilliseconds: 2 * timeoutMilliseconds)
+        case .farewell: connection?.send(TLSEngine.farewell)
         }
         timer = loop.schedule(at: loop.now.advanced(byMilliseconds: timeoutMilliseconds)) { self.finish() }
     }

@@ -170,7 +170,7 @@ package final class SystemRuntime: ClientRuntime {
     /// Probes one address, and notifies the driver if the server responds.
     ///
     /// - Parameter countsClose: whether closing the connection counts as a response. A close is ambiguous: it can come
-    ///   from a proxy whose server is down, or from a running server that has too many connections. On a TLS port, it
+    ///   from a proxy whose server is down, or from a running server that has too many connections. After a farewell, it
     ///   is the only response.
     private func check(
         _ id: UInt32, _ address: SocketAddress, _ host: String, countsClose: Bool, for driver: SessionDriver
@@ -178,14 +178,16 @@ package final class SystemRuntime: ClientRuntime {
         guard state.checks != nil else { return }
         state.checkCount += 1
         let number = state.checkCount
+        // A proxy that ends TLS answers a farewell for its hung server. Conclave's heartbeats still reveal that hang.
+        let saysFarewell = driver.tls != nil && !driver.lacksHeartbeats
         let prober = Prober(
-            loop: loop, address: address, host: host, asking: driver.tls == nil ? .quorum(tls: nil) : .end,
+            loop: loop, address: address, host: host, asking: saysFarewell ? .farewell : .quorum(tls: driver.tls),
             timeoutMilliseconds: SessionMachine.checkMilliseconds
         ) { [self] outcome in
             state.checks?[number] = nil
             switch outcome {
             case .silent: break
-            case .closed: if countsClose || driver.tls != nil { driver.checked(id) }
+            case .closed: if countsClose || saysFarewell { driver.checked(id) }
             case .answered: driver.checked(id)
             }
         }

@@ -116,7 +116,8 @@ struct Member: Sendable {
             let longest = min(options.leaderTimeoutMilliseconds + 8 * roundTrip, Self.longestClientWaitMilliseconds)
             server.handshake.electionEnds = now.advanced(byMilliseconds: longest)
         }
-        server.stopServing(at: moment, expectingLeaderWithin: waits ? 2 * options.beatMilliseconds + roundTrip : 0)
+        let wait = min(2 * options.beatMilliseconds + roundTrip, Self.longestClientWaitMilliseconds)
+        server.stopServing(at: moment, expectingLeaderWithin: waits ? wait : 0)
     }
 
     /// Starts read-only mode, in which clients that allow it read this server's possibly stale tree without a leader.

@@ -180,7 +180,9 @@ package struct ServerMachine: Sendable {
         sessions.beforeLogin = ExtensionBeforeLogin(as: role, leader: leaderRevalidation, isRelayed: isRelayed)
         sessions.become(role, now: now, &pipeline)
         handshake.leaderFound(now: now)
-        connections.contact.begin(pingMilliseconds: pingMilliseconds, now: now)
+        // A relay's PINGs are dated back already, by up to one interval.
+        let expiresExactly = role.isLearning && leaderRevalidation >= .confirmed && !isRelayed
+        connections.contact.begin(pingMilliseconds: pingMilliseconds, expiresExactly: expiresExactly, now: now)
         if role == .leader, !options.leaderServesClients { connections.closeSessions(.leaderDoesNotServe) }
         for slot in connections.keptSlots {
             guard let session = connections[slot].session, !sessions.local.contains(session) else {

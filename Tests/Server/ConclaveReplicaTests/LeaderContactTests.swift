@@ -31,15 +31,23 @@ import Testing
         #expect(ring.closed[short] == .notServing && ring.closed[long] == nil)
     }
 
+    @Test("The bound allows for one PING that arrives after the leader has stopped hearing the follower")
+    func deafLeader() {
+        var contact = LeaderContact()
+        contact.begin(pingMilliseconds: 1_000, expiresExactly: true, now: Instant(milliseconds: 1_000))
+        contact.add(timeoutMilliseconds: Self.shortTimeout)
+        #expect(contact.deadline < Instant(milliseconds: Self.twoThirds))
+    }
+
     @Test("A connection that is kept through an election has the same bound")
     func kept() throws {
-        var (ring, leader, followers) = try ReplicaRing.beating(5) { $0.leaderTimeoutMilliseconds = 2_000 }
+        var (ring, leader, followers) = try ReplicaRing.beating(5) { $0.leaderTimeoutMilliseconds = 1_600 }
         let short = try connect(&ring, to: followers[0])
         let long = try connect(&ring, to: followers[0], timeout: Self.longTimeout)
         for server in [leader, followers[2], followers[3]] { ring.silence(server) }
-        ring.advance(milliseconds: 2_200)
+        ring.advance(milliseconds: 1_700)
         #expect(ring.role(followers[0]) == .none && ring.closed.isEmpty)
-        ring.advance(milliseconds: Self.twoThirds - 2_200)
+        ring.advance(milliseconds: Self.twoThirds - 1_700)
         #expect(ring.closed[short] == .notServing && ring.closed[long] == nil)
     }
 

@@ -3,8 +3,8 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveTree
 
-/// The console's overview of the ensemble. It discloses no more than `srvr`, the metrics and `voting_view` do, so it
-/// needs no authentication.
+/// The console's overview of the ensemble. It discloses no more than `srvr`, the metrics and the member list in
+/// `/zookeeper/config` do, so it needs no authentication.
 final class EnsembleView {
     private static let changeLimit = 100
     /// The interval between load samples. `sampleLimit` samples cover five minutes.

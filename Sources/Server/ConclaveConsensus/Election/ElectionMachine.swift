@@ -907,7 +907,8 @@ package struct ElectionMachine: Sendable {
         let names = (awaited.count == 1 ? "server " : "servers ") + awaited.map { "\($0)" }.joined(separator: ", ")
         let text =
             "this server has no data, and waits for \(names), because a voter that it has not heard may have the "
-            + "ensemble's data. If this is the ensemble's first start, the file 'initialize' permits it without \(names): "
+            + "ensemble's data. Their logs say whether they refuse this server. Only if the ensemble is to begin empty, as at "
+            + "its first start, the file 'initialize' permits it without \(names): "
             + "create that file in the dataLogDir (or else the dataDir) of each server that runs, and restart them"
         actions.append(.log(ServerEvent(.warning, text)))
     }

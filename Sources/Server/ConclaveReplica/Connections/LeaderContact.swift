@@ -12,14 +12,20 @@ struct LeaderContact: Sendable {
     private var heardAt = Instant.distantFuture
     /// The shortest silence that means anything, because the leader has missed a PING.
     private var leastSilenceMilliseconds: Int64 = 0
+    /// How long a leader may go on sending after it has stopped hearing this server.
+    private var deafMilliseconds: Int64 = 0
     /// No established connection has a shorter session timeout than this.
     private var shortestTimeoutMilliseconds = Int32.max
     /// When the first connection may have to be closed.
     private(set) var deadline = Instant.distantFuture
 
     /// Starts afresh, because the server has begun to serve.
-    /// - Parameter pingMilliseconds: the longest time between two PINGs of the leader; `nil` if there is no leader.
-    mutating func begin(pingMilliseconds: Int64?, now: Instant) {
+    /// - Parameters:
+    ///   - pingMilliseconds: the longest time between two PINGs of the leader; `nil` if there is no leader.
+    ///   - expiresExactly: whether the leader is another server that ends a session as soon as its timeout has passed.
+    ///     One more PING can arrive from it although this server's reports are lost.
+    mutating func begin(pingMilliseconds: Int64?, expiresExactly: Bool = false, now: Instant) {
+        deafMilliseconds = expiresExactly ? pingMilliseconds ?? 0 : 0
         heardAt = pingMilliseconds == nil ? .distantFuture : now
         leastSilenceMilliseconds = pingMilliseconds.map { min($0, Int64(Int32.max)) * 5 / 4 } ?? 0
         deadline = end(of: shortestTimeoutMilliseconds)
@@ -41,6 +47,7 @@ struct LeaderContact: Sendable {
     /// When a connection with this session timeout must be closed. Five eighths leave the client time to notice.
     func end(of timeoutMilliseconds: Int32) -> Instant {
         guard timeoutMilliseconds < .max else { return .distantFuture }
-        return heardAt.advanced(byMilliseconds: max(Int64(timeoutMilliseconds) * 5 / 8, leastSilenceMilliseconds))
+        let silence = Int64(timeoutMilliseconds) * 5 / 8 - deafMilliseconds
+        return heardAt.advanced(byMilliseconds: max(silence, leastSilenceMilliseconds))
     }
 }

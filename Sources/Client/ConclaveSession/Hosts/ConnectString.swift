@@ -81,7 +81,7 @@ package struct ConnectString: Equatable, Sendable {
 
     /// Rewrites a list that has other separators, a URL's scheme or misplaced chroots. Returns `nil` if the chroots differ.
     private static func respelled(_ text: String) -> String? {
-        var (servers, chroots) = ([Substring](), Set<String>())
+        var (servers, chroots) = ([Substring](), [String]())
         for var word in text.split(whereSeparator: isSeparator) {
             if case let (scheme, rest) = parts(word), scheme.hasSuffix(":"), rest.hasPrefix("//") {
                 word = rest.dropFirst(2)
@@ -91,9 +91,10 @@ package struct ConnectString: Equatable, Sendable {
             if word.hasSuffix("]"), !word.contains("[") { word.removeLast() }
             let (server, path) = parts(word)
             if !server.isEmpty { servers.append(server) }
-            if !path.isEmpty { chroots.insert(path.split(separator: "/").map { "/" + $0 }.joined()) }
+            if !path.isEmpty { chroots.append(path.split(separator: "/").map { "/" + $0 }.joined()) }
         }
-        return chroots.count > 1 ? nil : servers.joined(separator: ",") + (chroots.first ?? "")
+        let chroot = chroots.first ?? ""
+        return chroots.allSatisfy { $0.utf8.elementsEqual(chroot.utf8) } ? servers.joined(separator: ",") + chroot : nil
     }
 
     private static func host(_ entry: Substring) -> HostAddress? {

@@ -49,7 +49,9 @@ struct CommonOptionsTests {
             let tool = ToolFixture()
             #expect(
                 await tool.run("-s", server.connectString, "--identity", "lock", "barrier", "close", "/g").status == 0)
-            #expect(await tool.run("--server=" + server.connectString, "shell", "get", "/g").output == "lock\n")
+            #expect(
+                await tool.run("--server=" + server.connectString, "shell", "get", "/g").output == "closed gate: lock\n"
+            )
             #expect(await tool.run("--sever", "x", "config", "get", "/g").errors.contains("did you mean --server?"))
             #expect(await tool.run("shell", "-server", "x").errors.contains("did you mean --server?"))
             #expect(await tool.run("ls", "/").errors.contains("did you mean shell ls?"))

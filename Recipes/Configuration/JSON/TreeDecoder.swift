@@ -31,7 +31,7 @@ final class TreeDecoder: Decoder {
     /// Returns the keys that lead to each field that the type has not asked for. Positions in lists are left out.
     func unreadPaths(below path: [[UInt8]] = []) -> Set<[[UInt8]]> {
         var paths = Set(elements.flatMap { $0.unreadPaths(below: path) })
-        for (key, value) in tree.members ?? [:] where value != .null {
+        for (key, _) in tree.members ?? [:] {
             paths.formUnion(members[key]?.unreadPaths(below: path + [key]) ?? (hasFields ? [path + [key]] : []))
         }
         return paths

@@ -181,15 +181,6 @@ struct SettingWriteTests {
         }
     }
 
-    @Test("A trial accepts a null in a field that the replica does not know, and refuses a value there")
-    func unknownNull() throws {
-        let (coding, stored) = (ValueCoding<Coded<Pool>>.configuration, Array(#"{"size":1}"#.utf8))
-        try coding.requireReading(keysOf: Array(#"{"size":2,"zone":null}"#.utf8), addedTo: stored)
-        #expect(throws: InvalidConfiguration.self) {
-            try coding.requireReading(keysOf: Array(#"{"size":2,"zone":1}"#.utf8), addedTo: stored)
-        }
-    }
-
     @Test("A client that may write a value but not read it can still publish")
     func writeOnly() async throws {
         try await Live.run { live in

@@ -2,7 +2,8 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Knows the calls of one session that wait in a ``QueueLine``, and reads the `Stat`s of all their queues once a second.
+/// Knows the calls of one session that wait in a ``QueueLine``, and reads the `Stat`s of all their queues once a
+/// second.
 final class QueuePolls: SessionLocal {
     /// The `Stat`s of one poll. Each is `nil` if its node is missing or was not read.
     struct Reading: Sendable {
@@ -127,11 +128,13 @@ final class QueuePolls: SessionLocal {
     // MARK: - Polling
 
     private func alarm(for client: ZooKeeperClient, in series: Int) -> Alarm {
-        client.runtime.alarm(at: client.runtime.now.advanced(by: Self.interval)) { [self, weak client] in
-            guard let client else { return }
-            Task.detached(executorPreference: client.runtime.executor) { [self] in
-                await poll(with: client)
-                state.withLock { if $0.series == series { $0.alarm = alarm(for: client, in: series) } }
+        Upkeep.$isRunning.withValue(true) {
+            client.runtime.alarm(at: client.runtime.now.advanced(by: Self.interval)) { [self, weak client] in
+                guard let client else { return }
+                Task.detached(executorPreference: client.runtime.executor) { [self] in
+                    await poll(with: client)
+                    state.withLock { if $0.series == series { $0.alarm = alarm(for: client, in: series) } }
+                }
             }
         }
     }

@@ -36,7 +36,7 @@ package struct PathKind: Equatable, Sendable {
             PathKind(name: kind.rawValue, text: text + (command.map(hint) ?? ""))
         }
         switch (kind, CountBarrierValue(bytes)?.count) {
-        case (.queue, _): return described("a queue with \(count(items, "item"))", see: "queue list \(path)")
+        case (.queue, _): return described("a queue")
         case (.agreement, _): return described("an agreement", see: "agree status \(path)")
         case (.commands, _): return described("a command channel", see: "commands status \(path)")
         case (.partitioner, _):
@@ -66,21 +66,21 @@ package struct PathKind: Equatable, Sendable {
         }
     }
 
-    private static func hint(_ command: String) -> String { "; see '\(Tool.name) \(command)'" }
+    static func hint(_ command: String) -> String { "; see '\(Tool.name) \(command)'" }
 
     private static func plain(_ facts: Facts) -> PathKind {
         let number = facts.children.count
         let noun = number == 1 ? "child" : "children"
         if number > 0 { return PathKind(name: "node", text: "a node with \(number) \(noun); \(free)") }
         let stat = facts.node.stat
+        if RecipeMarks.isGate(facts.node.bytes, stat) { return value(facts, "a closed gate") }
         // An empty node that has had children is probably a lock whose contenders have all left.
         if facts.node.bytes.isEmpty, stat.version == 0, stat.cversion > 0 { return PathKind(name: "lock", text: free) }
         if stat.cversion > 0 {
             return CountBarrierValue(facts.node.bytes) == nil
                 ? value(facts, "a value") : value(facts, "a barrier at which nobody waits, or a value")
         }
-        // A gate is closed while its node exists, regardless of the data, so any unmodified node could be a gate.
-        return value(facts, stat.version == 0 ? "a closed gate, or a value" : "a value")
+        return value(facts, RecipeMarks.mayBeGate(facts.node.bytes, stat) ? "a closed gate, or a value" : "a value")
     }
 
     private static func value(_ facts: Facts, _ what: String) -> PathKind {

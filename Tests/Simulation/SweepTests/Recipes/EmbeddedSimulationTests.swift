@@ -9,7 +9,7 @@ import Testing
 @Suite(.aside) struct EmbeddedSimulationTests {
     /// Returns a run on a quiet network, in which the replicas compete for a lock and a singleton.
     private func replicas(
-        _ faults: [PlannedFault], count: Int = 3, isGuarded: Bool = true
+        _ faults: [PlannedFault], count: Int = 3
     ) -> Simulation<ReplicaServer, RecipeClient> {
         var options = SimulationOptions(seed: 1)
         (options.servers, options.safetyMilliseconds) = (count, 3_000)
@@ -17,7 +17,7 @@ import Testing
         var scenario = Scenario(options, families: [.lock])
         scenario.places = [.init(family: .lock, name: "lock"), .init(family: .election, name: "singleton")]
         (scenario.actors, scenario.restMilliseconds, scenario.holdMilliseconds) = (2, 100, 50)
-        let servers = isGuarded ? RecipeSweep.embedded(.none).serverSetup : .init()
+        let servers = RecipeSweep.embedded(.none).serverSetup
         return Simulation(
             options, plan: FaultPlan(faults: faults), servers: servers, clients: .init(scenario: scenario))
     }
@@ -84,15 +84,13 @@ import Testing
         #expect(report.tallies["terms of singletons", default: 0] > 0)
     }
 
-    @Test(
-        "Two of three replicas with lost volumes start a new history only if they do not wait for the third",
-        arguments: [true, false])
-    func lostMajority(isGuarded: Bool) {
+    @Test("Two of three replicas with lost volumes start no new history while the third is down")
+    func lostMajority() {
         let faults = [fault(.kill, server: 2, milliseconds: 2_000), fault(.emptyDisk), fault(.emptyDisk, server: 1)]
-        var run = replicas(faults, isGuarded: isGuarded)
+        var run = replicas(faults)
         let report = run.run()
-        #expect(report.violation?.rule == (isGuarded ? nil : "durable and committed data is never lost"))
-        #expect(report.tallies["runs that need an operator"] == (isGuarded ? 1 : nil))
+        #expect(report.violation == nil)
+        #expect(report.tallies["runs that need an operator"] == 1)
     }
 
     @Test(

@@ -17,6 +17,8 @@ def check_full_leader():
         disk, plain = SmallDisk(leader.data, 64), leader.command
         leader.command = lambda configuration: disk.run(plain(configuration))
         Path(disk.view, "myid").write_text("3\n")
+        # The first start lacks server 1, and the small disk hides what the ensemble writes into the leader's folder.
+        Path(disk.view, "initialize").touch()
         # Without the first log, only a snapshot holds the first write, as after any purge.
         for path in ("/first", "/second"):
             ensemble.start(3, 2)

@@ -73,6 +73,8 @@ def check_emptied():
         ensemble.kill(1)
         lose_volumes(ensemble, 2)
         ensemble.servers[2] = ours
+        # The operator takes the ensemble for a new one. Otherwise the emptied members would wait for server 1.
+        ensemble.permit_first_start(2, 3)
         ensemble.start(2, 3)
         token = draw_token(ensemble[2])
         ensemble.launch(1)

@@ -20,11 +20,20 @@ package enum RecipeLimits {
         beyond: "The interrupted delivery counts as an attempt.",
         reason: "Undoing a delivery costs one write per earlier delivery, all in one transaction.")
 
-    package static let pausedClaimBytes = Limit(
-        "paths of the claims that one session keeps for paused items", 262_144, .bytes,
-        beyond:
-            "Further items pause without a claim. Searches then cost more, and earlier releases deliver them sooner.",
-        reason: "That is about 6,000 claims. Apache's servers list them all in the transaction that ends the session.")
+    package static let pausedDeliveries = Limit(
+        "deliveries that an item keeps through a pause", 1_000, .items,
+        beyond: "The count stops rising, so a higher delivery limit is never reached.",
+        reason: "Restoring the count costs one write per delivery, all in one transaction.")
+
+    package static let failureText = Limit(
+        "text of the failure that a paused item or a dead letter stores", ItemRecord.textLimitBytes, .bytes,
+        beyond: "The text is truncated. The log has all of it.",
+        reason: "The text and the item must fit into one request.")
+
+    package static let unstoredPauses = Limit(
+        "pauses that a session keeps because the servers refuse to store them", 1_000, .items,
+        beyond: "Further items are delivered again without a pause.",
+        reason: "Each keeps a claim. Apache's servers list all claims in the transaction that ends the session.")
 
     package static let putBatch = Limit(
         "items put, or ids generated, in one transaction", 100, .items,
@@ -54,8 +63,7 @@ package enum RecipeLimits {
     package static let putCredit = Limit(
         "items put before a queue with a limit is counted again", 16, .items,
         beyond: "The client counts the items again.",
-        reason: "A queue may exceed its limit by this many items for each additional client that puts items one at a "
-            + "time.")
+        reason: "Only a count notices the items of producers that set no limit.")
 
     package static let producers = Limit(
         "queues of which a client remembers room and numbers", 1_000, .nodes,
@@ -270,7 +278,8 @@ package enum RecipeLimits {
         (
             "Queues",
             [
-                largeItem, consumerIdentity, earlierDeliveries, pausedClaimBytes, putBatch, putBatchBytes, sharedBytes,
+                largeItem, consumerIdentity, earlierDeliveries, pausedDeliveries, failureText, unstoredPauses,
+                putBatch, putBatchBytes, sharedBytes,
                 longListing,
                 polledNames, putCredit, producers,
                 readAhead, readAheadBytes,

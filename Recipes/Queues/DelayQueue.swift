@@ -26,13 +26,14 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: the maximum number of items, including those that are claimed or not yet due; `nil` for no limit.
+    ///   - limit: the maximum number of items, including those that are claimed, paused or not yet due; `nil` for no
+    ///     limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
     ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
-        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5, identity: String? = nil,
+        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 10, identity: String? = nil,
         acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
@@ -45,9 +46,13 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
 
     /// Puts an item that can be taken after a delay. Waits while the queue is full.
     public func put(_ item: Item, after delay: Duration, timeout: Duration? = nil) async throws {
-        let (moment, overflow) = core.client.runtime.wallTime.milliseconds.addingReportingOverflow(
-            delay.wholeMilliseconds)
-        try await put(item, dueMilliseconds: overflow ? .max : moment, timeout: timeout)
+        try await put(contentsOf: [item], after: delay, timeout: timeout)
+    }
+
+    /// Puts items that can be taken after the same delay, in atomic batches of up to a hundred.
+    public func put(contentsOf items: [Item], after delay: Duration, timeout: Duration? = nil) async throws {
+        let due = core.client.runtime.wallTime.milliseconds(after: delay)
+        try await sessions.put(items, at: .due(milliseconds: due), timeout: timeout)
     }
 
     /// Puts an item that can be taken from a given time on, in milliseconds since 1970. Waits while the queue is full.
@@ -105,13 +110,13 @@ public final class DelayQueue<Item: QueueItem>: Sendable {
         try await core.taker.claim(.once)
     }
 
-    /// Returns the number of items, including those that are claimed or not yet due. Costs one request.
+    /// Returns the number of items, including those that are claimed, paused or not yet due. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
-    /// Lists items in order of due time, each with the consumer that has claimed it. Costs two requests, plus one for
-    /// each hundred items.
+    /// Lists items in order of due time, including claimed and paused ones. Costs one request, plus one for each
+    /// hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }

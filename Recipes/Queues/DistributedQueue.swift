@@ -20,7 +20,7 @@ import RecipeLayouts
 ///   item, they reduce conflicts by choosing at random among up to 512 items at the front of the queue, so an item may
 ///   be overtaken, usually by fewer than 512 others.
 /// - **Layout**: `<path>/qn-<n>`, or Curator's or kazoo's names; items of all three layouts can be taken.
-///   `<path>-state` holds the claims and the waiting clients, and `<path>-dead` the dead letters.
+///   `<path>-state` holds the claims, the paused items and the waiting clients, and `<path>-dead` the dead letters.
 /// - **Cancellation** and deadlines end a wait, even without a connection. If a transaction has been sent, the call
 ///   waits at most a second for the reply. If the interrupted call may have removed items, the client puts them back at
 ///   the end of the queue, so that they are not lost.
@@ -30,9 +30,8 @@ import RecipeLayouts
 ///   an `EnsembleClient`, all other waiting calls continue on the next session.
 /// - **No herd effect**: waiters form a line, and a new item or a free slot wakes only one of them.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
-/// - **Limits**: a path accepts 2³¹ − 10⁶ items over its lifetime. Each additional concurrent producer may exceed the
-///   queue's limit by 16 items, or by the size of its batch. An item must be a little smaller than the server's frame
-///   limit.
+/// - **Limits**: a path accepts 2³¹ − 10⁶ items over its lifetime. Each pause uses up one of them. An item must be a
+///   little smaller than the server's frame limit.
 /// - **Source**: the queue recipe of ZooKeeper's documentation; claims are those of Curator's `lockPath`.
 public final class DistributedQueue<Item: QueueItem>: Sendable {
     private let sessions: QueueSessions<Item>
@@ -43,14 +42,14 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: the maximum number of items, including claimed items; `nil` for no limit.
+    ///   - limit: the maximum number of items, including claimed and paused items; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts.
     ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
     ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
-        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
+        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 10,
         layout: QueueLayout = .zooKeeper, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
@@ -162,12 +161,12 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
 
     // MARK: - Inspecting
 
-    /// Returns the number of items, including claimed ones. Costs one request.
+    /// Returns the number of items, including claimed and paused ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
-    /// Lists items in queue order, each with the consumer that has claimed it. Costs two requests, plus one for each
+    /// Lists items in queue order, including claimed and paused ones. Costs one request, plus one for each
     /// hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
@@ -182,7 +181,8 @@ public final class DistributedQueue<Item: QueueItem>: Sendable {
     /// take them.
     public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
-    /// Puts dead letters back at the end of the queue, as if they were new, the oldest first.
+    /// Puts dead letters back at the end of the queue, as if they were new, the oldest first. Stops when the queue is
+    /// full.
     ///
     /// - Parameter limit: the maximum number to move; `nil` for all current dead letters.
     /// - Returns: the number of items moved.

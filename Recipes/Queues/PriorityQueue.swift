@@ -28,7 +28,7 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
-    ///   - limit: the maximum number of items, including claimed items; `nil` for no limit.
+    ///   - limit: the maximum number of items, including claimed and paused items; `nil` for no limit.
     ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
     ///   - layout: how this client names the items that it puts: as Curator does, or as kazoo does, which allows
     ///     priorities from 0 to 999.
@@ -36,7 +36,7 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     ///     id.
     ///   - acl: the access control list of new nodes.
     public init(
-        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 5,
+        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 10,
         layout: QueueLayout = .curator, identity: String? = nil, acl: [ACL] = .clientDefault
     ) {
         sessions = QueueSessions(
@@ -115,13 +115,13 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
         try await core.taker.claim(.once)
     }
 
-    /// Returns the number of items, including claimed ones. Costs one request.
+    /// Returns the number of items, including claimed and paused ones. Costs one request.
     public func count() async throws(ZooKeeperError) -> Int {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
     }
 
-    /// Lists items, most urgent first, each with the consumer that has claimed it. Costs two requests, plus one for
-    /// each hundred items.
+    /// Lists items, most urgent first, including claimed and paused ones. Costs one request, plus one for each
+    /// hundred items.
     public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
         try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
     }
@@ -135,8 +135,8 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     /// take them.
     public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
-    /// Moves dead letters back into the queue with the given priority, because their original priority is not stored;
-    /// see ``DistributedQueue/retryDeadLetters(limit:)``.
+    /// Moves dead letters back into the queue with the given priority; see
+    /// ``DistributedQueue/retryDeadLetters(limit:)``.
     @discardableResult
     public func retryDeadLetters(priority: Int32, limit: Int? = nil) async throws(ZooKeeperError) -> Int {
         try await core.retryDeadLetters(at: .priority(priority), limit: limit)

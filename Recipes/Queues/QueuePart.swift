@@ -65,3 +65,9 @@ enum QueueWaitPolicy: Sendable {
         }
     }
 }
+
+extension ZooKeeperError {
+    /// This error without the statement that a write may have happened. It is for a queue's own bookkeeping, whose
+    /// interruption neither puts nor takes an item.
+    var withoutWrite: ZooKeeperError { ZooKeeperError(code, path: path, message: message) }
+}

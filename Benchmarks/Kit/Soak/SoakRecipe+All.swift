@@ -58,7 +58,7 @@ extension SoakRecipe {
     ]
 
     private static let queues: [SoakRecipe] = [
-        SoakRecipe(name: "queue", stateNodes: 4) { place in
+        SoakRecipe(name: "queue", stateNodes: 6) { place in
             let queue = DistributedQueue<String>(place.client, at: place.path)
             return { call in
                 try await queue.put("item", timeout: call.timeout)
@@ -68,7 +68,7 @@ extension SoakRecipe {
             let queue = DistributedQueue<String>(place.client, at: place.path)
             while try await queue.tryTake() != nil {}
         },
-        SoakRecipe(name: "priority-queue", stateNodes: 4) { place in
+        SoakRecipe(name: "priority-queue", stateNodes: 6) { place in
             let queue = PriorityQueue<String>(place.client, at: place.path, deliveries: nil)
             return { call in
                 try await queue.put("item", priority: Int32(call.number % 7), timeout: call.timeout)
@@ -78,7 +78,7 @@ extension SoakRecipe {
             let queue = PriorityQueue<String>(place.client, at: place.path)
             while try await queue.tryTake() != nil {}
         },
-        SoakRecipe(name: "delay-queue", stateNodes: 4) { place in
+        SoakRecipe(name: "delay-queue", stateNodes: 7) { place in
             let queue = DelayQueue<String>(place.client, at: place.path, limit: 100, deliveries: nil)
             return { try await queue.put("item", after: .milliseconds(1), timeout: $0.timeout) }
         } service: { place in

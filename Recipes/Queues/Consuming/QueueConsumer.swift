@@ -71,12 +71,12 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
                     if !isStop { failure = error }
                     // A body that was cancelled because the claim was lost has nothing to give back.
                     guard delivery.hold.isLive else { throw error }
-                    try await giveBack(delivery, isStop: isStop, hasReturned: hasReturned)
+                    try await giveBack(delivery, failure: isStop ? nil : error, hasReturned: hasReturned)
                     throw error
                 }
                 guard delivery.hold.isLive else { return }
                 // Finish the item even if the task is cancelled from now on, because the client may be closed next.
-                try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.finish() }
+                try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.complete() }
             }
         } catch {
             let isCancelled = Task.isCancelled
@@ -91,10 +91,11 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         }
     }
 
-    /// - Parameter isStop: whether the body has ended because its consumer is being stopped.
-    private func giveBack(_ delivery: QueueDelivery<Item>, isStop: Bool, hasReturned: Bool) async throws(ZooKeeperError)
-    {
-        guard isStop else { return try await delivery.fail(pausing: pauses) }
+    /// - Parameter failure: the body's error, or `nil` if the body has ended because its consumer is being stopped.
+    private func giveBack(
+        _ delivery: QueueDelivery<Item>, failure: (any Error)?, hasReturned: Bool
+    ) async throws(ZooKeeperError) {
+        if let failure { return try await delivery.fail(pausing: pauses, because: failure.descriptionForEvents) }
         guard hasReturned else { return try await delivery.putBack() }
         // Such a body may have done all its work. If the delivery did not count, it could be repeated for ever.
         let reason =

@@ -16,23 +16,24 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     /// How many times the item has been delivered, including this delivery.
     public let count: Int
     package let hold: Hold
-    private let queue: QueueTransactions
+    private let paused: PausedItems
     private let candidate: QueueCandidate
     private let bytes: [UInt8]
-    /// The id in the claim's node.
-    private let claim: AttemptID
     /// The zxid that created the claim.
     private let claimed: Zxid
     /// Fires when the servers have replied to the request that ends the claim; `nil` until that request is started.
-    private let settlement = Mutex<OneShot<Void>?>(nil)
+    private let settlement = Mutex<OneShot<Result<Void, ZooKeeperError>>?>(nil)
 
-    init(_ got: DrawnItem<Item>, claim: AttemptID, at claimed: Zxid, _ queue: QueueTransactions) {
+    private var queue: QueueTransactions { paused.transactions }
+
+    init(_ got: DrawnItem<Item>, at claimed: Zxid, _ paused: PausedItems) {
+        let queue = paused.transactions
         item = got.item
         name = got.candidate.name.text
         count = Int(got.candidate.version) + 1
-        self.queue = queue
+        self.paused = paused
         bytes = got.bytes
-        (self.claim, self.claimed) = (claim, claimed)
+        self.claimed = claimed
         candidate = got.candidate.afterClaim
         // Every claim of an item has the same name; the item's version tells them apart.
         hold = Hold(
@@ -58,41 +59,52 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
 
     /// Removes the item from the queue, because the work is done. Costs one request.
     ///
-    /// If the reply is lost, the removal is retried in the background until it succeeds or the session ends.
+    /// The call returns only when the item has been removed. After a lost connection it waits for a new one.
     ///
-    /// - Throws: `holdLost` if the claim had already ended; the item may then be delivered again.
+    /// - Throws: `holdLost` if the claim or the session has ended first; the item may then be delivered again. A
+    ///   cancelled call waits at most a second, and then throws `cancelled`, while the removal continues in the
+    ///   background.
     public func finish() async throws(ZooKeeperError) {
-        try await end(by: [
-            .delete(hold.path, version: nil), .delete(queue.nodes.item(candidate.name), version: candidate.version),
-        ])
-        queue.client.locals[RetryTimers.self].succeeded(in: queue.nodes, queue.client)
+        try await queue.client.runToEnd { [self] () async throws(ZooKeeperError) in
+            try await complete()
+            await waitUntilSettled()
+            switch settlement.withLock({ $0?.value }) {
+            case .success: return
+            case .failure(let error): throw outcome(of: error).afterWrite()
+            case nil: throw (Task.isCancelled ? ZooKeeperError(.cancelled, path: hold.path) : claimEnded).afterWrite()
+            }
+        }
     }
 
-    /// Gives the item back after a pause, during which no consumer gets it. An item that has reached the delivery limit
-    /// goes to the dead letters.
+    /// Works like ``finish()``, but leaves the removal to the background if there is no connection.
+    func complete() async throws(ZooKeeperError) {
+        try await end { [queue, candidate] () async throws(ZooKeeperError) in
+            _ = try await queue.perform(queue.nodes.finishing(candidate))
+        } ifClaimIsGone: { [queue, candidate, claimEnded] () async throws(ZooKeeperError) in
+            let item = try await queue.client.exists(queue.nodes.item(candidate.name))
+            if item?.czxid == candidate.created { throw claimEnded }
+        }
+    }
+
+    /// Postpones the item: no consumer gets it during the pause, and this delivery does not count.
     ///
-    /// This delivery ends at once. The pause is stored on the servers, so it outlasts this client. Only releases up to
-    /// 0.3.0 and other libraries can get the item earlier. Costs one request now, and four when the pause is over.
+    /// This delivery ends at once. The pause is stored on the servers, so it outlasts this client. It is measured by
+    /// the clocks of this client and of the consumer that ends it.
     ///
     /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack(after pause: Duration) async throws(ZooKeeperError) {
-        try await giveBack(after: pause, backsOff: false)
+        guard pause > .zero else { return try await putBack() }
+        try await end(pausing: pause, deliveries: count - 1, failure: nil)
     }
 
     /// Gives the item back because its work has failed; see ``RetryPauses``.
-    package func fail(pausing pauses: RetryPauses) async throws(ZooKeeperError) {
+    ///
+    /// - Parameter text: describes the failure as the log does.
+    package func fail(pausing pauses: RetryPauses, because text: String) async throws(ZooKeeperError) {
         let pause = pauses.pause(afterDelivery: count)
-        if pause > .zero {
-            queue.client.locals[RetryTimers.self].failed(in: queue.nodes, pauses, deliveredAt: claimed, queue.client)
-        }
-        try await giveBack(after: pause, backsOff: true)
-    }
-
-    private func giveBack(after pause: Duration, backsOff: Bool) async throws(ZooKeeperError) {
-        guard pause > .zero, !isLast else { return try await giveBack() }
-        try await end { [queue, candidate, claim] () async throws(ZooKeeperError) in
-            try await StoredPauses(transactions: queue).store(pause, of: candidate, claim: claim, backsOff: backsOff)
-        }
+        guard pause > .zero, !isLast else { return try await giveBack(because: text) }
+        let failure = ItemRecord.Failure(text, at: queue.client.runtime.wallTime.milliseconds)
+        try await end(pausing: pause, deliveries: count, failure: failure)
     }
 
     /// Gives the item back, so that it is handed out again. If it was handed out as often as the queue allows, it goes
@@ -100,8 +112,32 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
     ///
     /// - Throws: `holdLost` if the claim had already ended.
     public func giveBack() async throws(ZooKeeperError) {
-        try await end(by: givingBack)
+        try await giveBack(because: Undeliverable.deliveryLimit.description)
+    }
+
+    private func giveBack(because text: String) async throws(ZooKeeperError) {
+        try await end { [queue, candidate, givingBack, isLast] () async throws(ZooKeeperError) in
+            let results = try await queue.perform(givingBack)
+            if isLast { await queue.recordDeadLetters(in: results, from: candidate, because: text) }
+        }
         if isLast { queue.reportDeadLetter(name, because: Undeliverable.deliveryLimit) }
+    }
+
+    private func end(pausing pause: Duration, deliveries: Int, failure: ItemRecord.Failure?)
+        async throws(ZooKeeperError)
+    {
+        try await end { [paused, candidate, claimed] () async throws(ZooKeeperError) in
+            do throws(ZooKeeperError) {
+                try await paused.pause(
+                    candidate, by: paused.nodes.finishing(candidate), for: pause, deliveries: deliveries,
+                    failure: failure)
+            } catch let error where PausedItems.refusals.contains(error.code) {
+                let name = candidate.name
+                paused.report(error, "the pause of the item \(name.text) is not stored, and ends with this session")
+                paused.client.locals[KeptClaims.self]
+                    .keep(paused.nodes.claim(name), created: claimed, for: pause, paused.client)
+            }
+        }
     }
 
     /// Whether this is the last delivery that the queue allows.
@@ -126,7 +162,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         _ = await Scope.run {
             for await _ in queue.client.states {}
         } until: { () async throws(CancellationError) in
-            try await settled.wait()
+            _ = try await settled.wait()
             return true
         }
     }
@@ -143,15 +179,26 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         ]
     }
 
-    private func end(by operations: [WriteOperation]) async throws(ZooKeeperError) {
-        try await end { [queue] () async throws(ZooKeeperError) in _ = try await queue.perform(operations) }
+    private var claimEnded: ZooKeeperError {
+        ZooKeeperError(.holdLost, path: hold.path, message: "the claim has ended; the item may be handed out again")
     }
 
-    /// Ends the claim by running `work`, which removes the claim node or hands it to ``RetryTimers``. `work` is retried in the
-    /// background while its outcome is unknown.
-    private func end(by work: @escaping @Sendable () async throws(ZooKeeperError) -> Void) async throws(ZooKeeperError)
-    {
-        let (path, first, settled) = (hold.path, OneShot<Void>(), OneShot<Void>())
+    /// Returns `holdLost` for an error that says that the claim has gone, or that another consumer has had the item
+    /// since.
+    private func outcome(of error: ZooKeeperError) -> ZooKeeperError {
+        error.code == .noNode || error.code == .badVersion || error.isSessionOver ? claimEnded : error
+    }
+
+    /// Ends the claim by running `work`, which removes the claim node. `work` is retried in the background while its
+    /// outcome is unknown.
+    ///
+    /// - Parameter ifClaimIsGone: runs in place of a retry if the claim does not exist, normally because the first try
+    ///   was applied.
+    private func end(
+        by work: @escaping @Sendable () async throws(ZooKeeperError) -> Void,
+        ifClaimIsGone: @escaping @Sendable () async throws(ZooKeeperError) -> Void = {}
+    ) async throws(ZooKeeperError) {
+        let (path, first, settled) = (hold.path, OneShot<Void>(), OneShot<Result<Void, ZooKeeperError>>())
         settlement.withLock { $0 = $0 ?? settled }
         do {
             try await hold.release(to: "record the outcome of a delivery") { [claimed] client throws(ZooKeeperError) in
@@ -161,11 +208,11 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                     let isRepeated = !first.fire(())
                     if isRepeated { try await client.sync(path) }
                     let isOpen = isRepeated ? try await client.exists(path)?.czxid == claimed : true
-                    if isOpen { try await work() }
-                    settled.fire(())
+                    if isOpen { try await work() } else { try await ifClaimIsGone() }
+                    settled.fire(.success(()))
                 } catch {
                     guard !Cleaner.retries(after: error), error.code != .cancelled else { throw error }
-                    settled.fire(())
+                    settled.fire(.failure(error))
                     // The transaction is not sent again, so delete the claim anyway, or it would block any item of this
                     // name.
                     if !error.isSessionOver { client.removeIfOwned(path, incarnation: claimed) }
@@ -173,11 +220,21 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                 }
             }
         } catch {
-            settled.fire(())
-            guard error.code == .noNode || error.code == .badVersion else { throw error }
-            // The claim has gone, or another consumer has had the item since.
-            throw ZooKeeperError(
-                .holdLost, path: path, message: "the claim has ended; the item may be handed out again")
+            settled.fire(.failure(error))
+            throw outcome(of: error)
+        }
+    }
+}
+
+/// Keeps the claims of the items whose pauses the servers refuse to store, so that these items do not return at once.
+final class KeptClaims: SessionLocal {
+    private let count = Atomic(0)
+
+    func keep(_ claim: String, created: Zxid, for pause: Duration, _ client: ZooKeeperClient) {
+        let hasRoom = count.add(1, ordering: .relaxed).newValue <= RecipeLimits.unstoredPauses.value
+        _ = client.runtime.alarm(at: client.runtime.now.advanced(by: hasRoom ? pause : .zero)) { [self, weak client] in
+            count.subtract(1, ordering: .relaxed)
+            client?.removeIfOwned(claim, incarnation: created)
         }
     }
 }

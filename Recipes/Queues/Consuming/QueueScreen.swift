@@ -2,12 +2,13 @@ import ConclaveClient
 import ConclaveCore
 import RecipeLayouts
 
-/// Decodes the items that a consumer has drawn. It withholds those that are paused, and moves those that cannot be
-/// delivered to the dead letters.
+/// Decodes the items that a consumer has drawn. It moves those that cannot be delivered to the dead letters.
 struct QueueScreen<Item: QueueItem>: QueuePart {
     let reader: QueueReader
-    let transactions: QueueTransactions
+    let dueItems: DueItems
+    let earlierPauses: EarlierPauses
 
+    var transactions: QueueTransactions { dueItems.paused.transactions }
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
 
@@ -17,38 +18,34 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
     func draw(upTo count: Int, claims: Bool, from snapshot: QueueSnapshot? = nil) async throws(ZooKeeperError)
         -> [DrawnItem<Item>]
     {
+        var snapshot = snapshot
         while true {
+            if try await dueItems.returnToLine() > 0 { snapshot = nil }
             let candidates = try await reader.draw(upTo: count, from: snapshot)
-            let due = try await withoutPaused(candidates)
-            let drawn = try await deliverable(claims ? withoutHeldBack(due) : due, claims: claims)
+            let drawn = try await deliverable(withoutEarlierPauses(withSafeVersions(candidates)), claims: claims)
             if candidates.isEmpty || !drawn.isEmpty { return drawn }
         }
     }
 
-    private func withoutPaused(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [QueueCandidate] {
+    /// Skips the items whose version has overflowed, because a write with the version -1 would not be conditional.
+    private func withSafeVersions(_ candidates: [QueueCandidate]) -> [QueueCandidate] {
+        for candidate in candidates where candidate.version < 0 {
+            reader.skip(candidate)
+            report(Undeliverable.versionOverflow, "the item \(candidate.name.text) is skipped")
+        }
+        return candidates.filter { $0.version >= 0 }
+    }
+
+    private func withoutEarlierPauses(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [QueueCandidate] {
         do {
-            let paused = try await StoredPauses(transactions: transactions).withhold(candidates)
+            let paused = try await earlierPauses.convert(candidates)
             guard !paused.isEmpty else { return candidates }
-            // This also drops the other items that were read ahead, because they may have been adopted too.
-            reader.giveBack(paused)
+            reader.recordWins(paused)
             return candidates.filter { !paused.contains($0) }
         } catch {
             reader.giveBack(candidates)
             throw error
         }
-    }
-
-    /// Hides the items that have to wait for their turn in this session's ``RetryBackoff``. Other clients may take them.
-    private func withoutHeldBack(_ candidates: [QueueCandidate]) -> [QueueCandidate] {
-        let timers = client.locals[RetryTimers.self]
-        let heldBack = timers.heldBack(of: candidates, in: nodes)
-        guard !heldBack.isEmpty else { return candidates }
-        for candidate in heldBack {
-            let item = PausedItem(nodes: nodes, name: candidate.name, version: candidate.version, claim: nil)
-            timers.keep(item, until: client.runtime.now, backsOff: true, client)
-        }
-        reader.recordWins(heldBack)
-        return candidates.filter { !heldBack.contains($0) }
     }
 
     /// Decodes the candidates and returns the deliverable ones. A node with several Curator items is split. An item
@@ -89,7 +86,7 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
     /// the dead letters if the queue's sequence numbers are exhausted.
     private func split(_ candidate: QueueCandidate, _ contents: [[UInt8]]) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
-            try await move(candidate, to: nodes.prefix(of: candidate), contents.map { CuratorEnvelope.seal([$0]) })
+            try await move(candidate, to: nodes.prefix(of: candidate.name), contents.map { CuratorEnvelope.seal([$0]) })
         } catch let error where error.code == .sequenceExhausted {
             try await moveToDeadLetters(candidate, contents, because: error)
         }
@@ -101,25 +98,27 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
     ) async throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
             let letter = NodePath.text(of: QueueMarks.zooKeeper, below: nodes.dead)
-            if try await move(candidate, to: letter, contents) {
-                reportDeadLetter(candidate.name.text, because: problem)
-            }
+            guard let results = try await move(candidate, to: letter, contents) else { return }
+            await transactions.recordDeadLetters(in: results, from: candidate, because: problem.descriptionForEvents)
+            reportDeadLetter(candidate.name.text, because: problem)
         } catch let error where error.code == .sequenceExhausted {
             reader.skip(candidate)
             report(problem, "the item \(candidate.name.text) is skipped, since the dead letters have no numbers left")
         }
     }
 
-    /// Returns `false` if another consumer got the item first.
+    /// Returns the transaction's results, which are empty if its reply was lost; `nil` if another consumer got the item
+    /// first.
     @discardableResult
     private func move(
         _ candidate: QueueCandidate, to path: String, _ payloads: [[UInt8]]
-    ) async throws(ZooKeeperError) -> Bool {
+    ) async throws(ZooKeeperError) -> [OperationResult]? {
+        var results: [OperationResult] = []
         let creates = payloads.map {
             WriteOperation.create(path, $0, mode: .persistentSequential, acl: settings.acl)
         }
         do throws(ZooKeeperError) {
-            try await client.runToEnd { () async throws(ZooKeeperError) in
+            results = try await client.runToEnd { () async throws(ZooKeeperError) in
                 try await transactions.move([candidate], creates)
             }
         } catch {
@@ -127,11 +126,11 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
             guard nodes.isLost(candidate, to: error) else { throw error }
             guard error.code == .noNode, error.mayHaveWritten else {
                 reader.recordLoss(candidate)
-                return false
+                return nil
             }
         }
         reader.recordWins([candidate])
-        return true
+        return results
     }
 }
 
@@ -153,6 +152,7 @@ struct DrawnItem<Item: QueueItem>: Sendable {
 enum Undeliverable: String, Error, CustomStringConvertible {
     case notOneItem = "its node does not hold exactly one item"
     case deliveryLimit = "it has reached the delivery limit"
+    case versionOverflow = "its node has been written more than 2³¹ times"
 
     var description: String { rawValue }
 }

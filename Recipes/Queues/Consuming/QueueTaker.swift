@@ -5,18 +5,20 @@ import Synchronization
 /// Takes, claims or moves drawn items with a conditional transaction, and draws again if another client was faster.
 struct QueueTaker<Item: QueueItem>: QueuePart {
     let reader: QueueReader
-    let transactions: QueueTransactions
+    let dueItems: DueItems
+    let earlierPauses: EarlierPauses
 
+    var transactions: QueueTransactions { dueItems.paused.transactions }
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
-    var screen: QueueScreen<Item> { QueueScreen(reader: reader, transactions: transactions) }
+    var screen: QueueScreen<Item> { QueueScreen(reader: reader, dueItems: dueItems, earlierPauses: earlierPauses) }
 
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
         guard count > 0 else { return [] }
         return try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> [Item]? in
-            try await QueueWaiter(reader: reader, pauses: StoredPauses(transactions: transactions)).get(
+            try await QueueWaiter(reader: reader, dueItems: dueItems).get(
                 waits: waitPolicy.waits
             ) { snapshot throws(ZooKeeperError) in
                 try await takeNow(upTo: count, snapshot)?.map(\.item)
@@ -28,7 +30,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
     func claim(_ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> QueueDelivery<Item>? {
         try await call(waitPolicy, timeoutMessage: timeoutMessage) {
             _ throws(ZooKeeperError) -> QueueDelivery<Item>? in
-            try await QueueWaiter(reader: reader, pauses: StoredPauses(transactions: transactions)).get(
+            try await QueueWaiter(reader: reader, dueItems: dueItems).get(
                 waits: waitPolicy.waits
             ) { snapshot throws(ZooKeeperError) in
                 try await claimNow(snapshot)
@@ -36,10 +38,11 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
         }
     }
 
-    /// Atomically replaces up to `count` free items at the head with the nodes that `create` describes, and returns how
-    /// many were moved. Skips items that other clients get first.
+    /// Atomically replaces up to `count` free items at the head with the nodes that `create` makes of them, and returns
+    /// how many were moved. Skips items that other clients get first.
     func moveFirst(
-        upTo count: Int, _ create: @escaping @Sendable ([UInt8]) -> WriteOperation
+        upTo count: Int,
+        _ create: @escaping @Sendable ([DrawnItem<Item>]) async throws(ZooKeeperError) -> [WriteOperation]
     ) async throws(ZooKeeperError) -> Int {
         var most = count
         while true {
@@ -49,7 +52,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
                 do throws(ZooKeeperError) {
                     let letters = drawn
                     let moved = try await settle(&drawn) { () async throws(ZooKeeperError) in
-                        try await transactions.move(letters.map(\.candidate), letters.map { create($0.bytes) })
+                        try await transactions.move(letters.map(\.candidate), create(letters))
                         return letters.count
                     }
                     if let moved { return moved }
@@ -95,7 +98,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
                 let claim = try await settle(&drawn) { () async throws(ZooKeeperError) in
                     try await transactions.claim(got.candidate)
                 }
-                if let claim { return QueueDelivery(got, claim: claim.id, at: claim.zxid, transactions) }
+                if let claim { return QueueDelivery(got, at: claim, dueItems.paused) }
             } catch {
                 // Another library has put an item so large that the claim exceeds the request size limit. Skip it; it
                 // can only be taken.

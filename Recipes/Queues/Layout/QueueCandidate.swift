@@ -1,3 +1,4 @@
+import ConclaveClient
 import ConclaveCore
 
 /// An item that this client has read but not yet taken or claimed. Another client may get it first.
@@ -8,19 +9,26 @@ package struct QueueCandidate: Hashable, Sendable {
     package let version: Int32
     /// The zxid that created the node, which distinguishes this item from a later one with the same name.
     package let created: Zxid
-    /// The zxid of the item's last claim, if it has had one.
-    let modified: Zxid
+    /// When the node was created, in milliseconds since 1970.
+    let since: Int64
 
-    package init(name: QueueItemName, data: [UInt8], version: Int32, created: Zxid = .zero, modified: Zxid = .zero) {
+    package init(name: QueueItemName, data: [UInt8], version: Int32, created: Zxid = .zero, since: Int64 = 0) {
         self.name = name
         self.data = data
         self.version = version
         self.created = created
-        self.modified = modified
+        self.since = since
+    }
+
+    init(_ name: QueueItemName, _ node: NodeData) {
+        self.init(
+            name: name, data: node.bytes, version: node.stat.version, created: node.stat.czxid, since: node.stat.ctime)
     }
 
     /// The item as its consumer has it. A claim rewrites the item's data, which raises the version.
-    var afterClaim: QueueCandidate { QueueCandidate(name: name, data: data, version: version &+ 1) }
+    var afterClaim: QueueCandidate {
+        QueueCandidate(name: name, data: data, version: version &+ 1, created: created, since: since)
+    }
 }
 
 /// Builds the operations that take, claim and restore items. Takes and claims are conditional on the version that was
@@ -38,13 +46,13 @@ extension QueueNodes {
     }
 
     /// Returns the item's path without its sequence number, for creating an item with the same priority or due time.
-    func prefix(of candidate: QueueCandidate) -> String { String(item(candidate.name).dropLast(10)) }
+    func prefix(of name: QueueItemName) -> String { String(item(name).dropLast(10)) }
 
     /// Returns the operation that restores a taken item: at the end of the queue, or under its old name if the sequence
     /// numbers are exhausted.
     func restoration(of candidate: QueueCandidate, hasSequenceNumbers: Bool, acl: [ACL]) -> WriteOperation {
         hasSequenceNumbers
-            ? .create(prefix(of: candidate), candidate.data, mode: .persistentSequential, acl: acl)
+            ? .create(prefix(of: candidate.name), candidate.data, mode: .persistentSequential, acl: acl)
             : .create(item(candidate.name), candidate.data, acl: acl)
     }
 
@@ -58,23 +66,28 @@ extension QueueNodes {
     }
 
     /// Returns the operations that release a claim without counting its delivery. A version cannot be lowered, so the
-    /// item is recreated under the same name and written once for each earlier delivery.
+    /// item is recreated under the same name.
     ///
     /// - Parameters:
     ///   - candidate: the item, with the version that it has after the claim.
     ///   - acl: the item's current ACL.
     /// - Returns: `nil` if the server masked part of the ACL, or if the item has had too many deliveries.
     func uncounting(_ candidate: QueueCandidate, acl: [ACL]) -> [WriteOperation]? {
-        // Servers mask password digests for clients that may not change the ACL.
-        let isMasked = acl.contains { $0.identity.scheme == "digest" && $0.identity.id.hasSuffix(":x") }
-        let (path, earlier) = (item(candidate.name), Int(candidate.version) - 1)
-        guard !isMasked, (0...RecipeLimits.earlierDeliveries.value).contains(earlier) else { return nil }
+        let earlier = Int(candidate.version) - 1
+        guard !acl.isMasked, (0...RecipeLimits.earlierDeliveries.value).contains(earlier) else { return nil }
+        return finishing(candidate) + recreation(of: candidate.name, candidate.data, version: earlier, acl: acl)
+    }
+
+    /// Returns the operations with which a consumer deletes its claim and its item.
+    func finishing(_ claimed: QueueCandidate) -> [WriteOperation] {
+        [.delete(claim(claimed.name)), .delete(item(claimed.name), version: claimed.version)]
+    }
+
+    /// Returns the operations that create an item under a name that it has had, and write it once for each delivery.
+    func recreation(of name: QueueItemName, _ data: [UInt8], version: Int, acl: [ACL]) -> [WriteOperation] {
         // Only the last write carries the data, so that it is sent once.
-        let data = (0...earlier).map { $0 == earlier ? candidate.data : [] }
-        return [
-            .delete(claim(candidate.name)), .delete(path, version: candidate.version), .create(path, data[0], acl: acl),
-        ]
-            + data.dropFirst().map { .setData(path, $0) }
+        let writes = (0...version).map { $0 == version ? data : [] }
+        return [.create(item(name), writes[0], acl: acl)] + writes.dropFirst().map { .setData(item(name), $0) }
     }
 
     /// Returns whether a transaction failed because another client has claimed or removed this item.
@@ -85,4 +98,9 @@ extension QueueNodes {
         default: false
         }
     }
+}
+
+extension [ACL] {
+    /// Whether the server has masked password digests, as it does for clients that may not change the ACL.
+    var isMasked: Bool { contains { $0.identity.scheme == "digest" && $0.identity.id.hasSuffix(":x") } }
 }

@@ -1,68 +1,66 @@
 import ConclaveCore
 import RecipeLayouts
 
-/// Decides whether a put may proceed: the queue must have room, and sequence numbers left.
+/// The free places of a queue with a limit, as of one version of the queue's node `_limit`.
 ///
-/// It tracks one client's puts in flight, because the child count that a server reports may or may not include them.
+/// Every transaction that fills such a place also writes that node, on the condition that it still has this version. So
+/// of two producers that have counted the same free place, only one gets it.
+struct QueueRoom: Hashable {
+    var places: Int
+    /// The version of the node `_limit`, which is never -1; `nil` if the node does not exist.
+    var version: Int32?
+    /// Whether the places are a producer's credit, so that the queue may have more.
+    var isCredit = false
+
+    func reservation(in nodes: QueueNodes, acl: [ACL]) -> WriteOperation {
+        precondition(version != -1, "A write with the version -1 would not be conditional.")
+        return version.map { .setData(nodes.limit, [], version: $0) } ?? .create(nodes.limit, [], acl: acl)
+    }
+}
+
+/// What one session knows about a queue from its earlier puts, so that a put need not read the queue first.
 struct QueueAdmission {
-    enum Verdict: Hashable {
-        case admitted
-        case full
-        /// The verdict depends on this client's puts in flight. Count the queue again when `finished` reaches this
-        /// value.
-        case uncertain(untilFinished: Int)
-        case exhausted
-    }
-
-    /// How many items were admitted so far.
-    private var admitted = 0
-    /// The number of admitted items whose put has completed, successfully or not.
-    private(set) var finished = 0
-    /// How many more items may be put without counting the queue again, and the queue limit for which that holds.
-    private var credit = (items: 0, limit: 0)
     /// Whether sequence numbers were left when this client last saw the queue's counter.
-    private var hasSequenceNumbers = false
+    var hasSequenceNumbers = false
+    /// The places that may be filled without counting the queue again, and the queue limit for which that holds.
+    private var credit: (room: QueueRoom, limit: Int)?
+    /// The version that this session has last given the node `_limit`.
+    private var written: Int32?
 
-    /// Admits items if the cached state allows it. Returns `false` if the caller has to read the queue's `Stat` first.
-    mutating func admitFromCache(_ count: Int, limit: Int?) -> Bool {
-        guard hasSequenceNumbers, limit == nil || limit == credit.limit && credit.items >= count else { return false }
-        credit.items = max(0, credit.items - count)
-        admitted += count
-        return true
-    }
-
-    /// Decides from a freshly read `Stat` of the queue whether `count` items may be put.
-    ///
-    /// - Parameters:
-    ///   - queue: the `Stat` of the queue's node; `nil` if the node does not exist.
-    ///   - pins: the number of its children that are not items; see ``LastingNode``.
-    ///   - counted: the value of ``finished`` before the `Stat` was requested.
-    mutating func admit(_ count: Int, limit: Int?, queue: Stat?, pins: Int = 0, counted: Int) -> Verdict {
-        hasSequenceNumbers = Self.hasSequenceNumbers(queue)
-        guard hasSequenceNumbers else { return .exhausted }
-        credit.items = 0
-        if let limit {
-            let room = limit - max(0, Int(queue?.numChildren ?? 0) - pins) - count
-            guard room >= 0 else { return .full }
-            let certainRoom = room - (admitted - counted)
-            guard certainRoom >= 0 else { return .uncertain(untilFinished: admitted) }
-            credit = (min(RecipeLimits.putCredit.value, certainRoom / 16), limit)
+    /// Returns the credit if it covers `count` items. Otherwise the caller has to count the queue.
+    mutating func takeCredit(for count: Int, limit: Int) -> QueueRoom? {
+        guard let credit = credit.take(), hasSequenceNumbers, credit.limit == limit, credit.room.places >= count else {
+            return nil
         }
-        admitted += count
-        return .admitted
+        return credit.room
     }
 
-    /// Records that the put of `count` admitted items has completed.
-    ///
-    /// - Parameter sequence: the sequence number of the last item, if it is known.
-    mutating func finish(_ count: Int, sequence: Int32?) {
-        finished += count
-        if let sequence, !(0..<QueueItemName.lastSequence).contains(sequence) { hasSequenceNumbers = false }
+    /// Records that `count` items were put into `room`.
+    mutating func filled(_ count: Int, of room: QueueRoom, limit: Int) {
+        let (left, version) = (room.places - count, room.version.map { $0 &+ 1 } ?? 0)
+        // Another producer's put voids a credit, so a session that has just seen one gets none.
+        let isAlone = written == nil || written == room.version
+        written = version
+        guard isAlone, version != -1 else { return }
+        // The credit is small, because producers without a limit, and those of other libraries, do not void it.
+        let places = room.isCredit ? left : min(RecipeLimits.putCredit.value, left / 16)
+        credit = (QueueRoom(places: places, version: version, isCredit: true), limit)
+    }
+
+    /// Records the sequence number that a put has received.
+    mutating func received(sequence: Int32) {
+        if !(0..<QueueItemName.lastSequence).contains(sequence) { hasSequenceNumbers = false }
     }
 
     /// Returns whether the queue's next sequence number is still in the range allowed for items.
     static func hasSequenceNumbers(_ queue: Stat?) -> Bool {
         queue.map { SequentialName.nextNumber(below: $0) <= QueueItemName.lastSequence } ?? true
     }
+}
 
+extension QueueNodes {
+    /// Returns whether a transaction failed because its ``QueueRoom`` is out of date.
+    func isTakenRoom(_ error: ZooKeeperError) -> Bool {
+        error.path == limit && [.badVersion, .nodeExists, .noNode].contains(error.code)
+    }
 }

@@ -25,7 +25,7 @@ enum QueuePadding {
         for case .create(let path, let data, _, let acl) in creates {
             guard let count = data?.count, count > largest else { continue }
             largest = count
-            around = 3 * (path.utf8.count + rootBytes) + bytes(of: acl)
+            around = 5 * (path.utf8.count + rootBytes) + bytes(of: acl)
         }
         return largest < largeItemBytes ? 0 : around + identityBytes + fixedBytes
     }

@@ -9,7 +9,7 @@ final class QueuePutter: QueuePart {
     let settings: QueueSettings
     private let transactions: QueueTransactions
     private let producer: QueueProducer
-    /// Whether a listing has shown a pin, a child that is not an item; see ``LastingNode``.
+    /// Whether the last count has shown a pin, a child that is not an item; see ``LastingNode``.
     private let hasSeenPin = Atomic(false)
 
     init(_ transactions: QueueTransactions) {
@@ -19,23 +19,31 @@ final class QueuePutter: QueuePart {
 
     // MARK: - Counting
 
-    /// How many items there are, claimed ones included.
-    func count() async throws(ZooKeeperError) -> Int {
-        let (queue, pins) = try await statAndPins()
-        return max(0, Int(queue?.numChildren ?? 0) - pins)
+    /// How many items there are, claimed and paused ones included.
+    func count() async throws(ZooKeeperError) -> Int { try await QueueLength(of: nodes, client).count }
+
+    /// Counts the free places, retrying after lost connections.
+    ///
+    /// - Returns: the places, and whether the queue's node is missing.
+    /// - Throws: `sequenceExhausted`, or the error of a request.
+    func countRoom() async throws(ZooKeeperError) -> (room: QueueRoom, isFirst: Bool) {
+        let length = try await makeAttempt().until { () async throws(ZooKeeperError) -> QueueLength? in
+            let length = try await QueueLength(of: nodes, client)
+            guard length.limitVersion == -1 else { return length }
+            // No write can be conditional on this version, so step over it. An extra write only causes a new count.
+            try await client.setData(at: nodes.limit, to: [])
+            return nil
+        }
+        hasSeenPin.store(length.hasPin, ordering: .relaxed)
+        try requireSequenceNumbers(length.queue)
+        let room = QueueRoom(places: (settings.limit ?? .max) - length.count, version: length.limitVersion)
+        return (room, length.queue == nil)
     }
 
-    /// Returns the `Stat` of the queue's node and its number of pins, 0 or 1. A pin is not an item, but a child that
-    /// keeps a value stored in the node from being removed; see ``LastingNode``.
-    private func statAndPins() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
-        let queue = try await client.exists(nodes.items)
-        // Skip the request for the pin if the node was never written and no listing has shown one. Such a node has a
-        // pin only if a writer stopped between pinning and writing.
-        guard let queue, queue.numChildren > 0, queue.version != 0 || hasSeenPin.load(ordering: .relaxed) else {
-            return (queue, 0)
-        }
-        let pin = try await client.exists(NodePath.text(of: LastingNode.pinName, below: nodes.items))
-        return (queue, pin == nil ? 0 : 1)
+    private func requireSequenceNumbers(_ queue: Stat?) throws(ZooKeeperError) {
+        let areLeft = QueueAdmission.hasSequenceNumbers(queue)
+        producer.admission.withLock { $0.hasSequenceNumbers = areLeft }
+        guard areLeft else { throw ZooKeeperError(.sequenceExhausted, path: settings.path) }
     }
 
     // MARK: - Putting
@@ -96,61 +104,53 @@ final class QueuePutter: QueuePart {
     private func put(
         _ creates: [WriteOperation], waits: Bool, _ expiry: Expiry
     ) async throws(ZooKeeperError) -> Bool {
-        if try await putIfRoom(creates, waitsForPuts: !waits, expiry) { return true }
+        if try await putIfRoom(creates, expiry) { return true }
         guard waits else { return false }
         let line = QueueLine(at: nodes.putters, of: self, note: Self.needPrefix + "\(creates.count)")
         defer { line.leave() }
         func offer(_ reading: QueuePolls.Reading) -> QueueOffer {
-            // One child may be a pin. The room that the head collects can become free when the head changes.
-            let pins = reading.items?.version != 0 || hasSeenPin.load(ordering: .relaxed) ? 1 : 0
+            // A poll does not show the paused items. The room that the head collects can become free when the head
+            // changes.
+            let pins = hasSeenPin.load(ordering: .relaxed) ? 1 : 0
             let room = (settings.limit ?? .max) - max(0, Int(reading.items?.numChildren ?? 0) - pins)
             return QueueOffer(
                 count: room / creates.count,
                 counters: [reading.items?.cversion ?? 0, reading.line?.childDeletions ?? 0])
         }
         func search() async throws(ZooKeeperError) -> Bool? {
-            let (queue, pins) = try await statWithRetry()
-            let room = (settings.limit ?? .max) - max(0, Int(queue?.numChildren ?? 0) - pins)
+            let room = try await countRoom().room.places
             // A batch at the head must be able to collect its places. Once they are free, a living head takes them.
             guard room >= creates.count, room >= min(Self.need(in: try await line.headsNote()), settings.limit ?? .max)
             else { return nil }
-            return try await putIfRoom(creates, waitsForPuts: true, expiry) ? true : nil
+            return try await putIfRoom(creates, expiry) ? true : nil
         }
         while try await line.waitForHead(offer: offer, search: search) == nil {
             try await waitForRoom(for: creates.count)
-            if try await putIfRoom(creates, waitsForPuts: true, expiry) { break }
+            if try await putIfRoom(creates, expiry) { break }
         }
         return true
     }
 
     /// Puts items in one transaction, exactly once as long as the session lives. Returns `false` if there is no room.
-    ///
-    /// - Parameter waitsForPuts: see ``QueueProducer/admit(_:limit:at:waitsForPuts:look:)``.
-    private func putIfRoom(
-        _ creates: [WriteOperation], waitsForPuts: Bool, _ expiry: Expiry
-    ) async throws(ZooKeeperError) -> Bool {
+    private func putIfRoom(_ creates: [WriteOperation], _ expiry: Expiry) async throws(ZooKeeperError) -> Bool {
         try await awaitConnection()
         var isFirst = false
-        let hasRoom = try await producer.admit(
-            creates.count, limit: settings.limit, at: settings.path, waitsForPuts: waitsForPuts
-        ) {
-            () async throws(ZooKeeperError) in
-            let look = try await statWithRetry()
-            isFirst = look.queue == nil
-            return look
-        }
-        guard hasRoom else { return false }
-        var sequence: Int32?
-        defer { producer.finish(creates.count, sequence: sequence) }
-        do throws(ZooKeeperError) {
-            let put = QueuePut(
-                key: .init(path: NodeName(settings.path), acl: settings.acl), creates: creates, isFirst: isFirst)
-            if let last = try await CallBatcher.run(put, with: client, { await self.put($0) }) {
-                sequence = last
-                return true
+        if settings.limit == nil, !producer.admission.withLock({ $0.hasSequenceNumbers }) {
+            let queue = try await makeAttempt().repeating { () async throws(ZooKeeperError) in
+                try await client.exists(nodes.items)
             }
+            try requireSequenceNumbers(queue)
+            isFirst = queue == nil
+        }
+        let key = PutKey(path: NodeName(settings.path), acl: settings.acl, limit: settings.limit)
+        do throws(ZooKeeperError) {
+            let isPut =
+                settings.limit == nil
+                ? try await batch(QueuePut<WithoutLimit>(key: key, creates: creates, isFirst: isFirst))
+                : try await batch(QueuePut<WithLimit>(key: key, creates: creates, isFirst: false))
+            if let isPut { return isPut }
         } catch {
-            guard error.code == .cancelled, expiry.isSet else { throw error }
+            guard error.code == .cancelled, error.mayHaveWritten, expiry.isSet else { throw error }
             throw ZooKeeperError(
                 .operationTimeout, path: settings.path,
                 message: "no reply arrived in time; the outcome is unknown")
@@ -158,36 +158,79 @@ final class QueuePutter: QueuePart {
         throw ZooKeeperError(.cancelled, path: settings.path)
     }
 
+    private func batch<Kind>(_ put: QueuePut<Kind>) async throws(ZooKeeperError) -> Bool? {
+        try await CallBatcher.run(put, with: client) { await self.put($0) }
+    }
+
     /// Puts the items of several calls in one transaction. If the servers reject it, retries each call separately.
-    private func put(_ tickets: [BatchTicket<QueuePut>]) async {
-        let padding = QueuePadding.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
-        var sent = tickets
+    private func put<Kind>(_ tickets: [BatchTicket<QueuePut<Kind>>]) async {
+        var open = tickets
         do throws(ZooKeeperError) {
             // The session may have ended while this batch waited for earlier ones. Failing before anything is sent lets
             // the callers retry on the next session.
             try await awaitConnection()
-            let results = try await transactions.performOnce(
-                padding: padding, isFirst: tickets.contains(where: \.call.isFirst)
-            ) {
-                sent = tickets.filter(\.isAwaited)
-                return sent.flatMap(\.call.creates)
-            }
-            var sequence: Int32?
-            if case .created(let path, _)? = results?.last { sequence = ContenderName(path)?.sequence }
-            for ticket in sent { ticket.answer(.success(sequence)) }
-        } catch {
-            if sent.count > 1, !error.isOutcomeUnknown, !error.isSessionOver {
-                for ticket in sent where ticket.isAwaited { await put([ticket]) }
+            if let limit = settings.limit {
+                try await send(&open, within: limit)
             } else {
-                for ticket in sent { ticket.answer(.failure(error)) }
+                try await send(&open, reserving: nil, isFirst: tickets.contains(where: \.call.isFirst))
+            }
+            for ticket in open { ticket.answer(.success(true)) }
+        } catch {
+            if open.count > 1, !error.isOutcomeUnknown, !error.isSessionOver {
+                for ticket in open where ticket.isAwaited { await put([ticket]) }
+            } else {
+                for ticket in open { ticket.answer(.failure(error)) }
             }
         }
         for ticket in tickets where !ticket.isAwaited { ticket.answer(.failure(ZooKeeperError(.cancelled))) }
     }
 
-    /// Reads the `Stat` and pin count of the queue's node, retrying after lost connections.
-    func statWithRetry() async throws(ZooKeeperError) -> (queue: Stat?, pins: Int) {
-        try await makeAttempt().repeating { () async throws(ZooKeeperError) in try await statAndPins() }
+    /// Puts the items of the calls for which there is room. Answers the other calls, and removes them from `tickets`.
+    private func send<Kind>(
+        _ tickets: inout [BatchTicket<QueuePut<Kind>>], within limit: Int
+    ) async throws(ZooKeeperError) {
+        func count() -> Int { tickets.reduce(0) { $0 + $1.call.creates.count } }
+        for losses in 0... {
+            let wanted = count()
+            let credit = producer.admission.withLock { $0.takeCredit(for: wanted, limit: limit) }
+            let (room, isFirst) = if let credit { (credit, false) } else { try await countRoom() }
+            var (places, admitted) = (room.places, [BatchTicket<QueuePut<Kind>>]())
+            for ticket in tickets where ticket.isAwaited {
+                guard ticket.call.creates.count <= places else {
+                    ticket.answer(.success(false))
+                    continue
+                }
+                places -= ticket.call.creates.count
+                admitted.append(ticket)
+            }
+            tickets = admitted
+            guard !tickets.isEmpty else { return }
+            do throws(ZooKeeperError) {
+                try await send(&tickets, reserving: room, isFirst: isFirst)
+                let filled = count()
+                return producer.admission.withLock { $0.filled(filled, of: room, limit: limit) }
+            } catch let error where nodes.isTakenRoom(error) {
+                // Producers that keep losing to each other spread out, because each lost race is a write for the
+                // leader.
+                let pause = client.runtime.random() % (1 << min(losses, 8))
+                // If the sleep is cancelled, the next request throws `cancelled`.
+                if pause > 0 { try? await client.runtime.sleep(for: .milliseconds(pause)) }
+            }
+        }
+    }
+
+    /// Sends one transaction, and leaves in `tickets` the calls whose items it had.
+    private func send<Kind>(
+        _ tickets: inout [BatchTicket<QueuePut<Kind>>], reserving room: QueueRoom?, isFirst: Bool
+    ) async throws(ZooKeeperError) {
+        let padding = QueuePadding.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
+        let reservation = room.map { [$0.reservation(in: nodes, acl: settings.acl)] } ?? []
+        let results = try await transactions.performOnce(padding: padding, isFirst: isFirst) {
+            tickets = tickets.filter(\.isAwaited)
+            return reservation + tickets.flatMap(\.call.creates)
+        }
+        guard case .created(let path, _)? = results?.last, let sequence = ContenderName(path)?.sequence else { return }
+        producer.admission.withLock { $0.received(sequence: sequence) }
     }
 
     // MARK: - Waiting for room
@@ -211,14 +254,12 @@ final class QueuePutter: QueuePart {
                 {
                     return try await wait(untilAtMost: limit - count, watch, attempt)
                 }
-                let names = try await attempt.watchChildren(of: nodes.items).names
-                let present = names.count { $0 != LastingNode.pinName }
-                // Remember the pin, so that the next admission check also leaves it out of the item count.
-                if present < names.count { hasSeenPin.store(true, ordering: .relaxed) }
-                if present + count <= settings.limit ?? .max { return }
-                _ = try await attempt.wait()
+                let present = try await attempt.watchNames(below: nodes.items).count { $0 != LastingNode.pinName }
+                let most = (settings.limit ?? .max) - count
+                if present <= most, try await self.count() <= most { return }
+                // If paused items fill the queue, no watch reports that an operator removes one.
+                _ = try await attempt.wait(recheckingAfter: present <= most ? FullListing.recheck : nil)
             } catch {
-                if error.code == .noNode { return }
                 try await attempt.recover(from: error)
             }
         }
@@ -237,20 +278,35 @@ final class QueuePutter: QueuePart {
     }
 }
 
-/// The items of one put, which may share a transaction with concurrent puts of the same session.
-private struct QueuePut: BatchedCall {
-    /// The sequence number of the transaction's last item, if it is known.
-    typealias Answer = Int32?
+/// Says how many transactions of a session may put items into one queue at once.
+private protocol PutKind: Sendable {
+    static var width: Int { get }
+}
+
+private enum WithoutLimit: PutKind {
     static var width: Int { 4 }
+}
+
+/// Concurrent transactions would void each other's ``QueueRoom``.
+private enum WithLimit: PutKind {
+    static var width: Int { 1 }
+}
+
+/// Puts share a transaction only if their ACLs match, because the mark and any new parents get the first put's ACL.
+private struct PutKey: Hashable {
+    let path: NodeName
+    let acl: [ACL]
+    let limit: Int?
+}
+
+/// The items of one put, which may share a transaction with concurrent puts of the same session.
+private struct QueuePut<Kind: PutKind>: BatchedCall {
+    /// Whether there was room for the items.
+    typealias Answer = Bool
+    static var width: Int { Kind.width }
     static var awaitsLastAnswer: Bool { true }
 
-    /// Puts share a transaction only if their ACLs match, because the mark and any new parents get the first put's ACL.
-    struct Key: Hashable {
-        let path: NodeName
-        let acl: [ACL]
-    }
-
-    let key: Key
+    let key: PutKey
     let creates: [WriteOperation]
     /// Whether the queue was found not to exist.
     let isFirst: Bool

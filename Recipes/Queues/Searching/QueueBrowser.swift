@@ -8,7 +8,7 @@ struct QueueBrowser: Sendable {
     let nodes: QueueNodes
     let ordering: QueueOrdering
 
-    /// Returns the first `limit` items, each with the consumer that has claimed it.
+    /// Returns the first `limit` items. A paused item has the place to which it will return.
     func list(limit: Int) async throws(ZooKeeperError) -> [QueueEntry] {
         var entries: [QueueEntry] = []
         try await forEach(limit: limit) { entries.append($0) }
@@ -17,39 +17,57 @@ struct QueueBrowser: Sendable {
 
     /// Passes the first `limit` items to `body`. Reads them in batches, so that only one batch is in memory at a time.
     func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
-        var names: [QueueItemName]
-        let claims: Set<NodeName>
-        do {
-            names = try await client.children(of: nodes.items).names
-                .compactMap { QueueItemName($0, ordering: ordering) }.sorted()
-            claims = Set(names: try await client.childrenIfPresent(of: nodes.claims))
-        } catch let error where error.code == .noNode {
-            return
+        // One request lists all three, so that an item that is being paused or resumed is listed exactly once.
+        var listings: [[String]] = []
+        for result in try await client.read([nodes.items, nodes.paused, nodes.claims].map { .children($0) }) {
+            if case .failed(let error) = result, error.code != .noNode { throw error }
+            if case .children(let names) = result { listings.append(names) } else { listings.append([]) }
         }
-        names = Array(names.prefix(max(0, limit)))
-        var batch = ReadBatch(count: 16)
-        var start = 0
-        while start < names.count {
-            let shown = names[start..<min(start + batch.count, names.count)]
-            start = shown.endIndex
-            let items = try await client.dataOfMany(shown.map(nodes.item))
-            batch.learn(items.lazy.map { $0?.bytes.count ?? 0 }.max())
-            let claimed = shown.filter { claims.contains($0.text) }
-            let claimers = try await client.dataOfMany(claimed.map(nodes.claim))
-            let holders = Dictionary(uniqueKeysWithValues: zip(claimed.map { NodeName($0.text) }, claimers))
-            for (name, node) in zip(shown, items) {
-                if let node { body(entry(name, node, claim: holders[NodeName(name.text)] ?? nil)) }
+        let inLine = listings[0].compactMap { QueueItemName($0, ordering: ordering) }
+        let paused = listings[1].compactMap { QueueNodes.item(ofPaused: $0, ordering: ordering) }
+        let all = inLine.map { (name: $0, isPaused: false) } + paused.map { (name: $0, isPaused: true) }
+        var (rest, batch) = (all.sorted { $0.name < $1.name }.prefix(max(0, limit)), ReadBatch(count: 16))
+        let claims = Set(names: listings[2])
+        while !rest.isEmpty {
+            let shown = Array(rest.prefix(batch.count))
+            rest = rest.dropFirst(shown.count)
+            let found = try await client.dataOfMany(shown.map { $1 ? nodes.paused($0) : nodes.item($0) })
+            batch.learn(found.lazy.map { $0?.bytes.count ?? 0 }.max())
+            let items = zip(shown, found).compactMap { item, node in
+                node.map { (candidate: QueueCandidate(item.name, $0), isPaused: item.isPaused) }
+            }
+            let claimed = items.filter { !$1 && claims.contains($0.name.text) }.map(\.candidate.name)
+            let holders = Dictionary(
+                uniqueKeysWithValues: zip(claimed, try await client.dataOfMany(claimed.map(nodes.claim))))
+            for ((item, isPaused), record) in zip(items, try await records(of: items.map(\.candidate))) {
+                let claim = isPaused ? nil : holders[item.name] ?? nil
+                body(entry(item, isPaused ? ItemRecord(item.data) : record, claim: claim))
             }
         }
     }
 
-    private func entry(_ name: QueueItemName, _ node: NodeData, claim: NodeData?) -> QueueEntry {
-        let content = Self.contents(of: node.bytes, in: name)
+    /// Returns the record of each dead letter that has one. The items of an ordinary queue have none.
+    func records(of letters: [QueueCandidate]) async throws(ZooKeeperError) -> [ItemRecord?] {
+        guard let origin = nodes.origin else { return letters.map { _ in nil } }
+        let records = try await client.dataOfMany(letters.map { origin.failure(ofLetter: $0.name.text) })
+        return zip(letters, records).map { letter, record in
+            // A record that is older than its letter belongs to an earlier letter of that name.
+            record.flatMap { $0.stat.mzxid > letter.created ? ItemRecord($0.bytes) : nil }
+        }
+    }
+
+    private func entry(_ item: QueueCandidate, _ record: ItemRecord?, claim: NodeData?) -> QueueEntry {
+        let paused = record?.dueMilliseconds == nil ? nil : record
+        let data = paused?.item ?? item.data
+        let content = Self.contents(of: data, in: item.name)
         return QueueEntry(
-            name: name.text, bytes: content.count == 1 ? content[0] : node.bytes,
-            deliveries: Int(node.stat.version),
-            sinceMilliseconds: node.stat.ctime, rank: ordering == .arrival ? nil : name.rank,
-            consumer: claim.map { QueueClaim.identity(in: $0.bytes) })
+            name: item.name.text, bytes: content.count == 1 ? content[0] : data,
+            deliveries: record?.deliveries ?? Int(item.version),
+            sinceMilliseconds: paused?.sinceMilliseconds ?? item.since,
+            rank: ordering == .arrival ? nil : item.name.rank,
+            consumer: claim.map { QueueClaim.identity(in: $0.bytes) }, claimedMilliseconds: claim?.stat.ctime,
+            retryMilliseconds: paused?.dueMilliseconds, originalName: paused == nil ? record?.name : nil,
+            lastFailure: record?.failure?.text, failedMilliseconds: record?.failure?.milliseconds)
     }
 
     /// Returns the payloads stored in an item's node. There is one, unless Curator packed several into its envelope.

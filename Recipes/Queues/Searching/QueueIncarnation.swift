@@ -4,11 +4,11 @@ import ConclaveCore
 /// Detects whether a queue's node may have been deleted and recreated since it was read.
 ///
 /// The node may be a container that another recipe has created. The server removes an empty container, and the
-/// recreated node numbers its children from zero. A transaction identifies an item only by name and version, so taking
-/// an item that was cached from the old node could delete a different, new item.
+/// recreated node numbers its children from zero. Whatever was cached from the old node is then wrong. A
+/// ``QueueStamp`` protects the transactions that are already on their way.
 struct QueueIncarnation: Sendable {
     /// The zxid that created the queue's node; `nil` if the node did not exist.
-    private let created: Zxid?
+    let created: Zxid?
     private let watch: Watch
     /// Detects reconnections, after which requests can overtake the watch's event.
     private let connection: ConnectionMonitor

@@ -10,6 +10,7 @@ final class QueueReader: QueuePart {
         var window: QueueWindow
         /// Identifies the queue node from which the window was filled; `nil` before the first search.
         var incarnation: QueueIncarnation?
+        var stamp: QueueStamp?
         var search: SharedSearch?
         /// How many calls have asked the window for items.
         var draws = 0
@@ -39,12 +40,10 @@ final class QueueReader: QueuePart {
     var draws: Int { state.withLock { $0.draws } }
 
     /// The items whose presence does not end a wait; see ``QueueWindow/ignored``.
-    var ignored: Set<NodeName> {
-        hidden.union(state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] })
-    }
+    var ignored: Set<NodeName> { state.withLock { $0.incarnation?.isCurrent == true ? $0.window.ignored : [] } }
 
-    /// The paused items that have no claim; see ``PausedItem/claim``.
-    private var hidden: Set<NodeName> { client.locals[RetryTimers.self].hidden(in: nodes) }
+    /// Whether the queue's node existed at the last search.
+    var hasFoundQueue: Bool { state.withLock { $0.incarnation?.created != nil } }
 
     var skipped: Set<NodeName> { state.withLock { $0.window.skipped } }
 
@@ -69,10 +68,14 @@ final class QueueReader: QueuePart {
     func giveBack(_ untried: [QueueCandidate]) { state.withLock { $0.window.giveBack(untried) } }
     func skip(_ candidate: QueueCandidate) { state.withLock { $0.window.skip(candidate) } }
 
+    /// See ``QueueWindow/prefer(_:)``.
+    func prefer(_ returned: [QueueItemName]) { if !returned.isEmpty { state.withLock { $0.window.prefer(returned) } } }
+
     /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
     /// item is free.
     ///
-    /// - Parameter snapshot: the listing that ended the caller's wait. The search uses it in place of its first listing.
+    /// - Parameter snapshot: the listing that ended the caller's wait. The search uses it in place of its first
+    ///   listing.
     func draw(upTo count: Int, from snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> [QueueCandidate] {
         try await awaitConnection()
         let wanted = min(count, QueueWindow.chunkLimit)
@@ -103,7 +106,6 @@ final class QueueReader: QueuePart {
     /// - Returns: the serial number of the search, and whether it found a free item.
     private func readAhead(_ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> (Int, Bool) {
         var seen: QueueHead?
-        let hidden = hidden
         let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
@@ -112,7 +114,7 @@ final class QueueReader: QueuePart {
             // needs a listing made after its own start.
             if snapshot?.draws == state.draws - 1 { seen = snapshot?.free }
             var random = state.random
-            let search = state.window.search(for: state.demand, without: hidden, using: &random)
+            let search = state.window.search(for: state.demand, using: &random)
             let shared = SharedSearch(number: state.window.searches)
             state.search = shared
             return (shared, search, state.incarnation == nil)
@@ -149,8 +151,8 @@ final class QueueReader: QueuePart {
         } catch {
             result = .failure(error)
         }
-        // An error here is ignored, because the search reports its own. Without an incarnation, each item is read again
-        // before it is taken.
+        // An error here is ignored, because the search reports its own. Without an incarnation, the next search starts
+        // afresh.
         let incarnation = try? await request?.value()
         state.withLock { state in
             if let incarnation { state.incarnation = incarnation }
@@ -189,8 +191,32 @@ final class QueueReader: QueuePart {
         return search
     }
 
+    /// Returns the operations that keep a transaction from mistaking new items for these, if the queue's node is
+    /// recreated.
+    ///
+    /// - Throws: `noNode` if a candidate's name may already belong to a different item.
+    func checks(for candidates: [QueueCandidate]) async throws(ZooKeeperError) -> [WriteOperation] {
+        guard !candidates.isEmpty else { return [] }
+        let stamp = try await stamp()
+        if let stale = candidates.first(where: { stamp?.covers($0) != true }) {
+            throw ZooKeeperError(.noNode, path: nodes.item(stale.name))
+        }
+        if stamp?.checks.isEmpty == true { try await confirm(candidates) }
+        return stamp?.checks ?? []
+    }
+
+    /// Records that the operations of ``checks(for:)`` have failed.
+    func forgetStamp() { state.withLock { $0.stamp = nil } }
+
+    private func stamp() async throws(ZooKeeperError) -> QueueStamp? {
+        if let known = state.withLock({ $0.stamp }) { return known }
+        let stamp = try await QueueStamp.read(by: self)
+        state.withLock { $0.stamp = stamp }
+        return stamp
+    }
+
     /// Reads items again if the queue's node may have been replaced since they were read; see ``QueueIncarnation``.
-    func confirm(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) {
+    private func confirm(_ candidates: [QueueCandidate]) async throws(ZooKeeperError) {
         let unverified = state.withLock { state in candidates.filter { state.incarnation?.contains($0) != true } }
         guard !unverified.isEmpty else { return }
         try await client.sync(nodes.items)
@@ -200,15 +226,21 @@ final class QueueReader: QueuePart {
         }
     }
 
-    /// Refreshes an outdated ``QueueIncarnation`` while the consumer is idle, so that the request does not delay the
-    /// next take.
+    /// Reads the ``QueueStamp`` and refreshes an outdated ``QueueIncarnation`` while the consumer is idle, so that
+    /// these requests do not delay the next take.
     func renewIncarnation() async throws(ZooKeeperError) {
+        do throws(ZooKeeperError) {
+            _ = try await stamp()
+        } catch {
+            throw error.withoutWrite
+        }
         guard state.withLock({ $0.search == nil && $0.incarnation?.isCurrent == false }) else { return }
         let new = try await QueueIncarnation.Request(at: nodes.items, client).value()
         state.withLock { state in
             guard state.search == nil, state.incarnation?.isCurrent == false else { return }
+            // A stamp fires the watch too, but leaves the items as they are.
+            if new.created != state.incarnation?.created { state.window.reset() }
             state.incarnation = new
-            state.window.reset()
         }
     }
 }

@@ -68,10 +68,7 @@ package struct QueueSearch: Sendable {
     package mutating func learn(_ nodes: [NodeData?], at chosen: [QueueItemName]) {
         for (name, node) in zip(chosen, nodes) {
             if let node {
-                found.append(
-                    QueueCandidate(
-                        name: name, data: node.bytes, version: node.stat.version, created: node.stat.czxid,
-                        modified: node.stat.mzxid))
+                found.append(QueueCandidate(name, node))
             } else {
                 unusable.insert(NodeName(name.text))
             }

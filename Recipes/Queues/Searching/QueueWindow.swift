@@ -31,6 +31,8 @@ package struct QueueWindow: Sendable {
 
     private let ordering: QueueOrdering
     private var names: [QueueItemName] = []
+    /// The items that this client has returned from their pauses since the last search began.
+    private var returned: [QueueItemName] = []
     private var tuning = FullListing.tuning
     private var candidates: ArraySlice<QueueCandidate> = []
     /// The items that `draw` has returned and whose take or claim has no outcome yet.
@@ -66,25 +68,21 @@ package struct QueueWindow: Sendable {
 
     /// Starts the next search, and moves the cached names into it.
     ///
-    /// - Parameters:
-    ///   - count: how many items are wanted now.
-    ///   - hidden: items that have no claim and must not be delivered yet.
-    package mutating func search(
-        for count: Int = 1, without hidden: Set<NodeName> = [], using random: inout some RandomNumberGenerator
-    ) -> QueueSearch {
-        defer { names = [] }
+    /// - Parameter count: how many items are wanted now.
+    package mutating func search(for count: Int = 1, using random: inout some RandomNumberGenerator) -> QueueSearch {
+        defer { (names, returned) = ([], []) }
         searches += 1
         // In a priority queue, only a fresh listing shows which item comes first.
         let isFresh = ordering == .priority
+        if spread > tuning.keepsNamesUpToSpread { names = [] }
+        if !returned.isEmpty { names = Set(returned + names).sorted() }
         var search = QueueSearch(
-            names: isFresh || spread > tuning.keepsNamesUpToSpread ? [] : names.filter { !inFlight.contains($0.text) },
+            names: isFresh ? [] : names.filter { !inFlight.contains($0.text) },
             size: isFresh ? 1 : size(for: count),
-            offset: spread == 1 ? 0 : Int.random(in: 0..<spread, using: &random),
-            excluded: hidden.isEmpty ? inFlight : hidden.union(inFlight),
-            ordering: ordering)
+            offset: spread == 1 || !returned.isEmpty ? 0 : Int.random(in: 0..<spread, using: &random),
+            excluded: inFlight, ordering: ordering)
         // A lone consumer's names do not go stale, so it lists enough for several reads.
         (search.wanted, search.spread) = (spread == 1 ? max(search.size, 8 * chunk) : search.size, spread)
-        search.wanted += hidden.count
         winsToNarrow = spread == 1 ? 8 : 8 * min(count, search.size, tuning.itemsPerRace)
         return search
     }
@@ -103,6 +101,13 @@ package struct QueueWindow: Sendable {
         candidates = search.found.filter { !inFlight.contains($0.name.text) }[...]
         if let largest = search.found.map(\.data.count).max() { itemBytes = largest }
         if search.found.isEmpty { unusable = search.unusable }
+    }
+
+    /// Records that this client has returned items from their pauses. They come before the items that were read ahead.
+    package mutating func prefer(_ items: [QueueItemName]) {
+        (names, candidates, returned) = (candidates.map(\.name) + names, [], returned + items)
+        // A new listing finds so many items too.
+        if returned.count > RecipeLimits.keptNames.value { (names, returned) = ([], []) }
     }
 
     /// The items that this client has skipped or could not read. Their presence does not end a wait for an item.

@@ -8,8 +8,8 @@ struct QueueParents {
     private let acl: [ACL]
     private var guesses: [(path: String, guess: ParentCreator)] = []
 
-    /// Prepares the parents of marks and claims, which are containers and may have been removed. The queue's own node
-    /// is persistent, so it is created only if it is known to be missing.
+    /// Prepares the parents of marks, claims and due times, which are containers and may have been removed. The queue's
+    /// own node is persistent, so it is created only if it is known to be missing.
     ///
     /// - Parameter areMissing: whether the queue was found not to exist.
     init(
@@ -17,10 +17,10 @@ struct QueueParents {
     ) {
         self.client = client
         self.acl = acl
-        for case .create(let path, _, .ephemeral, _) in operations {
-            guard let parent = NodePath(path).parent?.text, !guesses.contains(where: { $0.path == parent }) else {
-                continue
-            }
+        for case .create(let path, _, let mode, _) in operations {
+            guard mode == .ephemeral || mode == .persistent && path.hasPrefix(nodes.due),
+                let parent = NodePath(path).parent?.text, !guesses.contains(where: { $0.path == parent })
+            else { continue }
             guesses.append((parent, ParentCreator(parent, of: client, acl: acl, levels: 2, isMissing: areMissing)))
         }
         if areMissing { add(nodes.items, isNumbered: true) }

@@ -9,7 +9,7 @@ import RecipeLayouts
 final class QueueTransactions: QueuePart {
     let client: ZooKeeperClient
     let settings: QueueSettings
-    private let reader: QueueReader
+    let reader: QueueReader
     private let marks: QueueMarkPool
 
     init(_ reader: QueueReader) {
@@ -31,14 +31,20 @@ final class QueueTransactions: QueuePart {
         var operations = wanted()
         var parents = QueueParents(for: operations, nodes, of: client, acl: settings.acl, areMissing: isFirst)
         while true {
-            try await reader.confirm(candidates)
+            let checks = try await reader.checks(for: candidates)
             do throws(ZooKeeperError) {
-                let results = try await send(operations, with: &parents)
+                let results = Array(try await send(operations + checks, with: &parents).dropLast(checks.count))
                 if case .create(_, _, let mode, _)? = operations.last, mode.isSequential {
                     SequenceWarning.check(results, of: "queue", client)
                 }
                 return results
             } catch {
+                if [.badVersion, .noNode, .noAuth].contains(error.code),
+                    checks.contains(where: { $0.path == error.path })
+                {
+                    reader.forgetStamp()
+                    continue
+                }
                 guard let failed = operations.first(where: { $0.path == error.path }),
                     case .create(let path, _, let mode, _) = failed, let parent = NodePath(path).parent
                 else { throw error }
@@ -148,8 +154,8 @@ final class QueueTransactions: QueuePart {
         client.cleaner.run(work, for: repair)
     }
 
-    /// Claims a free item, and returns the id in the claim and the zxid that created it.
-    func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> (id: AttemptID, zxid: Zxid) {
+    /// Claims a free item, and returns the zxid that created the claim.
+    func claim(_ candidate: QueueCandidate) async throws(ZooKeeperError) -> Zxid {
         let id = AttemptID(drawnBy: client)
         let path = nodes.claim(candidate.name)
         let operations = nodes.claiming(
@@ -171,7 +177,7 @@ final class QueueTransactions: QueuePart {
                     }
                     // Return the claim only while the session is certainly alive. Otherwise reconnect and look for the
                     // claim again.
-                    if let zxid, client.isHolding { return (id, zxid) }
+                    if let zxid, client.isHolding { return zxid }
                     throw ZooKeeperError(.connectionLoss, path: path)
                 } catch {
                     // A refused read does not prove that there is no claim.
@@ -210,11 +216,14 @@ final class QueueTransactions: QueuePart {
 
     /// Removes the candidates and performs `creates` in one transaction. Retrying after a lost reply is safe: if the
     /// first transaction was applied, the candidates are gone and the retry fails.
+    @discardableResult
     func move(
         _ candidates: [QueueCandidate], _ creates: [WriteOperation]
-    ) async throws(ZooKeeperError) {
+    ) async throws(ZooKeeperError) -> [OperationResult] {
         let operations = candidates.flatMap { nodes.removal(of: $0, acl: settings.acl) } + creates
-        try await makeAttempt().repeating { () throws(ZooKeeperError) in try await perform(operations, on: candidates) }
+        return try await makeAttempt().repeating { () throws(ZooKeeperError) in
+            try await perform(operations, on: candidates)
+        }
     }
 }
 

@@ -2,7 +2,8 @@ import ConclaveClient
 import ConclaveCore
 import Synchronization
 
-/// Knows the calls of one session that wait in a ``QueueLine``, and reads the `Stat`s of all their queues once a second.
+/// Knows the calls of one session that wait in a ``QueueLine``, and reads the `Stat`s of all their queues once a
+/// second.
 final class QueuePolls: SessionLocal {
     /// The `Stat`s of one poll. Each is `nil` if its node is missing or was not read.
     struct Reading: Sendable {

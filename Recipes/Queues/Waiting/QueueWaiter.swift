@@ -8,7 +8,7 @@ struct QueueWaiter: QueuePart {
     private static var pauseAfterThrottling: Duration { .milliseconds(250) }
 
     let reader: QueueReader
-    let pauses: StoredPauses
+    let dueItems: DueItems
 
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
@@ -46,7 +46,6 @@ struct QueueWaiter: QueuePart {
                 try await getNow(nil)
             }
             if let found { return found }
-            pauses.sweep()
             let snapshot = try await waitForItem()
             // There is an item for the next waiter too, so let that waiter proceed in parallel.
             if snapshot?.hasSeveral == true { line.giveUpHead() }
@@ -61,6 +60,9 @@ struct QueueWaiter: QueuePart {
     private func offer(
         in reading: QueuePolls.Reading, _ dueTimes: inout DueTimes?
     ) async throws(ZooKeeperError) -> QueueOffer {
+        // The head of the line would have returned these items on time if it were alive.
+        let returned = try await dueItems.returnToLine()
+        if returned > 0 { return QueueOffer(count: returned, counters: [reading.items?.cversion ?? 0]) }
         guard let items = reading.items else { return QueueOffer(count: 0, counters: []) }
         reader.rest(beside: items)
         var count = Int(items.numChildren)
@@ -78,16 +80,20 @@ struct QueueWaiter: QueuePart {
             count: count - claimed, counters: [items.childCreations, reading.claims?.childCreations ?? 0])
     }
 
-    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read, has skipped or has paused.
+    /// Waits until an item is due and unclaimed, ignoring items that this client cannot read or has skipped.
     ///
     /// - Returns: the listing that shows the item; `nil` if the caller has to search beyond the head of a long queue.
     private func waitForItem() async throws(ZooKeeperError) -> QueueSnapshot? {
         let attempt = makeAttempt()
         var predicted: String?
+        if reader.hasFoundQueue {
+            try await attempt.repeating { () throws(ZooKeeperError) in try await reader.renewIncarnation() }
+        }
         while true {
             do throws(ZooKeeperError) {
+                dueItems.whenChanged(attempt.waker)
+                try await dueItems.returnToLine()
                 let draws = reader.draws
-                client.locals[RetryTimers.self].whenRevealed(in: nodes, attempt.waker)
                 var ignored = reader.ignored
                 let free = try await reader.source.watch(ignored: ignored.count, predicted: predicted, attempt)
                 // The queue's node may have been recreated meanwhile, and an ignored name given to a new item.
@@ -98,9 +104,8 @@ struct QueueWaiter: QueuePart {
                 if due > 0 { return QueueSnapshot(free: free, hasSeveral: due > 1, draws: draws) }
                 predicted = free.nextName
                 try await reader.renewIncarnation()
-                // Sleep for at most a minute, because the wall clock may be adjusted meanwhile.
-                let untilNext = useful.first.map { Duration.milliseconds(min($0.rank - now, 60_000)) }
-                try await wait(upTo: untilNext, for: free, attempt)
+                let untilNext = useful.first.map { client.runtime.wallTime.wait(until: $0.rank) }
+                try await wait(upTo: [untilNext, dueItems.timeUntilDue].compactMap(\.self).min(), for: free, attempt)
                 // The listed head of the queue has no usable item, but more items follow it.
                 if free.isTruncated, useful.isEmpty { return nil }
             } catch {

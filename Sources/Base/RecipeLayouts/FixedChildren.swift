@@ -38,5 +38,7 @@ package enum LockingQueueChild: String, FixedChildren { case entries, taken }
 package enum QueueStateChild: String, FixedChildren {
     case claims, marks, takers, putters
     /// A lock's key never becomes a name that begins with an underscore, and the list of other such names is fixed.
-    case pauses = "_pauses"
+    case paused = "_paused", due = "_due", failures = "_failures", limit = "_limit", stamp = "_stamp"
+    /// The pauses that release 0.4.0 stores.
+    case earlierPauses = "_pauses"
 }

@@ -264,3 +264,15 @@ groups:
         annotations:
           summary: A due item has waited 15 minutes.
           description: "{{ $labels.job }} {{ $labels.namespace }} {{ $labels.ensemble }}: Check the consumers. The console shows the queue."
+
+      - alert: ConclaveDeadLetters
+        expr: |
+          max by (job, namespace, ensemble) (
+            conclave_queue_dead_letters{job=~".*conclave.*"} and conclave_serving == 1
+          ) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A queue has dead letters.
+          description: "{{ $labels.job }} {{ $labels.namespace }} {{ $labels.ensemble }}: The console shows why they have failed. Retry or remove them."

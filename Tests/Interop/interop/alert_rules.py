@@ -84,6 +84,7 @@ THRESHOLDS = [
     *threshold("LockWait", 2, "conclave_lock_longest_wait_seconds", "901x40", "900x40", MAIN),
     *threshold("SemaphoreWait", 2, "conclave_semaphore_longest_wait_seconds", "901x40", "900x40", MAIN),
     *threshold("QueueWait", 2, "conclave_queue_longest_wait_seconds", "901x40", "900x40", MAIN),
+    *threshold("DeadLetters", 2, "conclave_queue_dead_letters", "1x40", "0x40", MAIN),
 ]
 
 #: A target that discovery drops at minute 10.

@@ -71,7 +71,7 @@ def sign_in(browser, user, password):
 def visit_recipes(browser):
     browser.click("Recipes")
     browser.sees("holds\tbilling-1", "waits\tbilling-2", SHOWN + CONTROLS_SHOWN, "leads\tsearch-a", "holds\timport-2",
-                 "waits\timport-3", '2\t{"rate": 400}', "130 items, 1 taken", "\tmailer-1", "40 of 90", "finished\thost-1")
+                 "waits\timport-3", '2\t{"rate": 400}', "130 items, 1 running", "\tmailer-1", "40 of 90", "finished\thost-1")
     judge(browser, "recipes")
     browser.fill(under="/queues")
     browser.click("Go")

@@ -175,6 +175,10 @@ def recipes(reader):
     scenes.hang_recipes(server)
     reader.see(server, {f"conclave_{kind}{end}": value for kind in ("lock", "election", "semaphore", "queue") for end, value in (
         ("s", 1), ("_holders", 1), ("_waiters", 2), ("_longest_wait_seconds", 0 if kind == "election" else Between(1, 2 * PATIENCE)))})
+    for path in ("/failing", "/failing-dead"):
+        scenes.tool(server.hosts, "queue", "put", path, "item")
+    scenes.background(server.hosts, "queue", "consume", "/failing", "--", "false")
+    reader.see(server, conclave_queue_paused_items=1, conclave_queue_dead_letters=1)
 
 
 def replication(reader):

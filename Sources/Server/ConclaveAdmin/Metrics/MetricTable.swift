@@ -344,7 +344,12 @@ struct MetricTable {
     /// The totals for each kind of recipe. They contain no paths, because metrics are served without authentication.
     private var ofRecipes: [Metric] {
         guard let recipes else { return [] }
-        return RecipeKind.contended.flatMap { kind in
+        let queues = recipes[.queue] ?? RecipeScan.Total()
+        let items = [
+            Metric("conclave_queue_paused_items", .gauge(queues.paused), "Items of all queues that wait for a retry."),
+            Metric("conclave_queue_dead_letters", .gauge(queues.deadLetters), "Dead letters of all queues."),
+        ]
+        let totals: [Metric] = RecipeKind.contended.flatMap { kind in
             let total = recipes[kind] ?? RecipeScan.Total()
             let (holders, waiters) =
                 switch kind {
@@ -363,6 +368,7 @@ struct MetricTable {
                         : "Longest present wait among the \(waiters) of all \(kind)s."),
             ]
         }
+        return totals + items
     }
 
     private var ofProcess: [Metric] {

@@ -11,6 +11,9 @@ struct RecipeScan {
         var holders = 0
         var waiters = 0
         var longestWaitMilliseconds: Int64 = 0
+        /// The items of queues that are neither holders nor waiters.
+        var paused = 0
+        var deadLetters = 0
     }
 
     /// The work budget of one slice. Skipping a leaf costs one step, and examining a node costs ``stepsPerNode``.
@@ -78,8 +81,15 @@ struct RecipeScan {
             guard RecipeKind(data: data, child: nil, has: { _ in false }) != nil else { return 1 }
         }
         let (node, looks) = (RecipeNode(index, view), 3 * Recipe.sampleCount)
-        guard let recipe = Recipe(at: index, view) else { return looks }
+        // A queue keeps its stamp while it is idle and empty.
+        guard !QueueStateChild.stamp.isName(node.name), let recipe = Recipe(at: index, view) else { return looks }
         keep(recipe)
+        if recipe.kind == .queue, recipe.folder != node.path {
+            if QueueStateChild.paused.isName(node.name) { totals[.queue, default: Total()].paused += children }
+            if node.sibling(dropping: QueueMarks.deadSuffix) != nil {
+                totals[.queue, default: Total()].deadLetters += node.childCount
+            }
+        }
         // Count the locks inside a `Once` or a partitioner, whose contenders really wait for the work or for a share.
         // The contenders of schedules and agreements are only standbys.
         if [.once, .partitioner].contains(recipe.kind), let kind = Recipe.revealed(below: node),

@@ -141,6 +141,9 @@ func addQueues(to table: Table) {
     }
     delayed.addCommonRows()
     delayed.putting("put(_:after:timeout:)") { try await $0.put("mine", after: .zero, timeout: $1.timeout) }
+    delayed.putting("put(contentsOf:after:timeout:)") {
+        try await $0.put(contentsOf: ["mine"], after: .zero, timeout: $1.timeout)
+    }
     delayed.putting("put(_:dueMilliseconds:timeout:)") {
         try await $0.put("mine", dueMilliseconds: 1, timeout: $1.timeout)
     }

@@ -55,7 +55,7 @@ struct CancelledWorkTests {
             }
             defer { consumer.cancel() }
             #expect(try await jobs.deadLetters.take() == Array("odd".utf8))
-            #expect(runs.value == 5)
+            #expect(runs.value == 10)
         }
     }
 

@@ -116,13 +116,14 @@ struct OutageTests {
                 let lock = try await DistributedLock(client, at: live.path + "/lock").acquire()
                 let queue = DistributedQueue<String>(client, at: live.path + "/queue")
                 try await queue.put(contentsOf: ["a", "b"])
-                let (done, undone) = (try await queue.receive(), try await queue.receive())
+                let (postponed, undone) = (try await queue.receive(), try await queue.receive())
                 let member = try await Group(client, at: live.path + "/group").join(as: "me")
                 let services = Services<[String: String]>(client, at: live.path + "/services")
                 let service = try await services.register(ServiceInstance(service: "a", address: "b"))
                 held.change {
                     $0 = [
-                        { await lock.release() }, { try await done.finish() }, { try await undone.giveBack() },
+                        { await lock.release() }, { try await postponed.giveBack(after: .seconds(1)) },
+                        { try await undone.giveBack() },
                         { await member.leave() }, { await service.release() },
                     ]
                 }

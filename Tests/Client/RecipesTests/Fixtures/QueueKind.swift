@@ -1,5 +1,6 @@
 import ConclaveClient
-import Recipes
+
+@testable import Recipes
 
 /// The three kinds of queue, with items that are due at once and have one priority.
 enum QueueKind: CaseIterable {
@@ -9,7 +10,7 @@ enum QueueKind: CaseIterable {
         switch self {
         case .fifo: try await DistributedQueue<String>(client, at: path).put(contentsOf: items)
         case .priority: try await PriorityQueue<String>(client, at: path).put(contentsOf: items, priority: 1)
-        case .delay: for item in items { try await DelayQueue<String>(client, at: path).put(item, after: .zero) }
+        case .delay: try await DelayQueue<String>(client, at: path).put(contentsOf: items, after: .zero)
         }
     }
 
@@ -32,5 +33,12 @@ enum QueueKind: CaseIterable {
         case .priority: try await PriorityQueue<String>(client, at: path).consume(pauses: pauses, body)
         case .delay: try await DelayQueue<String>(client, at: path).consume(pauses: pauses, body)
         }
+    }
+}
+
+extension ZooKeeperClient {
+    /// Stamps a queue, so that a consumer's first transaction is its take or claim.
+    func stampQueue(at path: String) async throws {
+        _ = try await QueueStamp(creating: DistributedQueue<String>(self, at: path).core)
     }
 }

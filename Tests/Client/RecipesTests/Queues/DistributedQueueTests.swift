@@ -88,7 +88,8 @@ struct DistributedQueueTests {
             var taken: [String] = []
             for taker in takers { taken.append(try await taker.value) }
             #expect(taken.sorted() == (0..<20).map { "\($0)" }.sorted())
-            // A herd of twenty would list two hundred times; one in line lists when it wakes and when the next one does.
+            // A herd of twenty would list two hundred times; one in line lists when it wakes and when the next one
+            // does.
             #expect(lists.value - before <= 20 * 5)
             await queue.waitUntilClean()
             #expect(try await client.children(of: live.path).names == [])
@@ -129,7 +130,7 @@ struct DistributedQueueTests {
             // On a busy machine the time may be over already.
             let first = try await other.receive()
             let again = first.item == "b" ? try await other.receive() : first
-            #expect(again.item == "a" && again.count == 2 && TestClock.now - start >= .milliseconds(100))
+            #expect(again.item == "a" && again.count == 1 && TestClock.now - start >= .milliseconds(100))
         }
     }
 

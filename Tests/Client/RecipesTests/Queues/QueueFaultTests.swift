@@ -219,6 +219,7 @@ struct QueueFaultTests {
             let observer = DistributedQueue<String>(client, at: live.path)
             try await observer.put(contentsOf: ["a", "b"])
             try await client.ensurePath(live.path + "-state/claims")
+            try await client.stampQueue(at: live.path)
             let queue = Self.queue(operation, try await live.connect(to: relay.connectString), live.path)
             let task = OneShot<Task<Void, any Error>>()
             let attempt = startTask {
@@ -249,6 +250,7 @@ struct QueueFaultTests {
             let other = try await live.connect()
             try await DistributedQueue<String>(other, at: live.path).put("a")
             try await other.ensurePath(live.path + "-state/claims")
+            try await other.stampQueue(at: live.path)
             let client = try await live.connect(
                 to: relay.connectString, options: .init(sessionTimeout: Live.shortSessionTimeout))
             let queue = DistributedQueue<String>(client, at: live.path)

@@ -14,24 +14,75 @@ struct QueueLimitTests {
             aversion: 0, ephemeralOwner: .none, dataLength: 0, numChildren: count, pzxid: .zero)
     }
 
-    @Test("Puts in flight count against a queue's limit until a later child count includes them")
-    func underWay() {
+    @Test(
+        "A lone producer may fill a sixteenth of the free room without recounting, but only under the same queue limit")
+    func credit() throws {
         var admission = QueueAdmission()
-        #expect(admission.admit(2, limit: 3, queue: nil, counted: 0) == .admitted)
-        #expect(admission.admit(2, limit: 3, queue: nil, counted: 0) == .uncertain(untilFinished: 2))
-        admission.finish(2, sequence: 1)
-        #expect(admission.admit(1, limit: 3, queue: queue(of: 2), counted: 0) == .uncertain(untilFinished: 2))
-        #expect(admission.admit(2, limit: 3, queue: queue(of: 2), counted: 2) == .full)
-        #expect(admission.admit(1, limit: 3, queue: queue(of: 2), counted: 2) == .admitted)
+        admission.hasSequenceNumbers = true
+        admission.filled(1, of: QueueRoom(places: 33, version: nil), limit: 33)
+        var other = admission
+        #expect(other.takeCredit(for: 1, limit: 5) == nil)
+        var versions: [Int32?] = []
+        while let room = admission.takeCredit(for: 1, limit: 33) {
+            versions.append(room.version)
+            admission.filled(1, of: room, limit: 33)
+        }
+        #expect(versions == [0, 1])
+        // Another producer has written the versions from 3 to 7.
+        admission.filled(1, of: QueueRoom(places: 1_000, version: 7), limit: 1_000)
+        #expect(admission.takeCredit(for: 1, limit: 1_000) == nil)
     }
 
-    @Test("A producer may fill a sixteenth of the free room without recounting, but only under the same queue limit")
-    func credit() {
+    @Test("A producer gets no credit at the version -1, which no write can be conditional on")
+    func lastVersion() {
         var admission = QueueAdmission()
-        var unseen = [admission.admitFromCache(1, limit: nil)]
-        #expect(admission.admit(1, limit: 33, queue: nil, counted: 0) == .admitted)
-        for limit in [5, 33, 33, 33, nil] { unseen.append(admission.admitFromCache(1, limit: limit)) }
-        #expect(unseen == [false, false, true, true, false, true])
+        admission.hasSequenceNumbers = true
+        admission.filled(1, of: QueueRoom(places: 1_000, version: -2), limit: 1_000)
+        #expect(admission.takeCredit(for: 1, limit: 1_000) == nil)
+    }
+
+    @Test("Several clients fill a queue exactly to its limit", arguments: [1, 10, 100])
+    func producers(_ limit: Int) async throws {
+        try await Live.run { live in
+            var queues: [DistributedQueue<String>] = []
+            for _ in 0..<6 { queues.append(DistributedQueue(try await live.connect(), at: live.path, limit: limit)) }
+            let accepted = try await withThrowingTaskGroup(of: Bool.self) { group in
+                for _ in 0..<20 { for queue in queues { group.addTask { try await queue.tryPut("job") } } }
+                return try await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+            }
+            #expect(accepted == limit)
+            #expect(try await queues[0].count() == limit)
+        }
+    }
+
+    @Test("A paused item counts towards the limit until it is finished or removed", arguments: [false, true])
+    func paused(isRemoved: Bool) async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let queue = DistributedQueue<String>(client, at: live.path, limit: 1)
+            try await queue.put("a")
+            try await queue.receive().giveBack(after: .seconds(isRemoved ? 3_600 : 1))
+            #expect(try await queue.tryPut("b") == false)
+            async let put: Void = queue.put("b")
+            try await Live.waitUntil(1, contendAt: live.path + "-state/putters", with: client)
+            if isRemoved {
+                #expect(try await QueueOperator(client, at: live.path).remove("qn-0000000000"))
+            } else {
+                #expect(try await queue.take() == "a")
+            }
+            try await put
+        }
+    }
+
+    @Test("Dead letters return only as far as the queue has room")
+    func deadLetters() async throws {
+        try await Live.run { live in
+            let queue = DistributedQueue<String>(try await live.connect(), at: live.path, limit: 3)
+            try await queue.put("a")
+            try await queue.deadLetters.put(contentsOf: Array(repeating: [98], count: 5))
+            #expect(try await queue.retryDeadLetters() == 2)
+            #expect(try await [queue.count(), queue.deadLetters.count()] == [3, 3])
+        }
     }
 
     @Test("A queue's stat shows whether its sequence numbers are exhausted")

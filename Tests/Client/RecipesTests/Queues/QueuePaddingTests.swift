@@ -66,9 +66,12 @@ struct QueuePaddingTests {
                     removal + [.create(nodes.dead + "/qn-", data, mode: .persistentSequential, acl: acl)],
                     removal + [create],
                 ]
+                let stamp: [WriteOperation] = [
+                    .check(place.items, version: 1), .check(place.stamp + "/7fffffffffffffff", version: nil),
+                ]
                 for operations in later {
                     #expect(
-                        Self.length(operations, below: root) <= room, "round \(round), \(operations[0].path)")
+                        Self.length(operations + stamp, below: root) <= room, "round \(round), \(operations[0].path)")
                 }
             }
         }

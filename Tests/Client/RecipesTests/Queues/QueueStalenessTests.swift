@@ -52,6 +52,7 @@ struct QueueStalenessTests {
             defer { relay.stop() }
             let other = try await live.connect()
             try await DistributedQueue<String>(other, at: live.path).put("old")
+            try await other.stampQueue(at: live.path)
             let (cut, renewed) = (OneShot<Void>(), OneShot<Void>())
             let got = try await ClientStep.$observer.withValue({ step in
                 if step.hasPrefix("send transaction"), cut.fire(()) {
@@ -67,6 +68,32 @@ struct QueueStalenessTests {
             }
             #expect(renewed.value != nil)
             #expect(got == "new")
+        }
+    }
+
+    @Test(
+        "A take or claim that is under way while the queue is recreated does not destroy the new item of that name",
+        arguments: [false, true], [false, true])
+    func underWay(_ claims: Bool, _ isStampedAgain: Bool) async throws {
+        try await Live.run { live in
+            let (client, other) = (try await live.connect(), try await live.connect())
+            let queue = DistributedQueue<String>(client, at: live.path)
+            try await queue.put(contentsOf: ["old 0", "old 1"])
+            _ = try await Self.next(queue, claims: claims)
+            let renewed = OneShot<Void>()
+            var got = try await ClientStep.$observer.withValue({ step in
+                guard step.hasPrefix("send transaction"), renewed.fire(()) else { return }
+                await ClientStep.$observer.withValue(nil) {
+                    do {
+                        try await Self.renew(live.path, with: ["new 0", "new 1"], other)
+                        if isStampedAgain { _ = try await DistributedQueue<String>(other, at: live.path).take() }
+                    } catch {
+                        Issue.record(error)
+                    }
+                }
+            }) { [try await Self.next(queue, claims: claims)] }
+            while let item = try await queue.tryTake() { got.append(item) }
+            #expect(got.compactMap(\.self).sorted() == (isStampedAgain ? ["new 1"] : ["new 0", "new 1"]))
         }
     }
 

@@ -11,7 +11,8 @@ from ..goals import Goals
 from ..traits import Trait, having
 from . import generator
 
-#: The seconds of each outage, and the seconds after its end within which 200 jobs must be done.
+#: The seconds of each outage, and the seconds after its end within which 200 jobs must be done. A job waits out its own
+#: pause, so the default pauses put its next delivery 5 s and 641 s after its first.
 GOALS = {2: 5, 600: 60}
 JOBS = (200, 20_000)
 

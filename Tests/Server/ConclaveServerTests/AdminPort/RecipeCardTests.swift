@@ -101,6 +101,24 @@ import Testing
         }
     }
 
+    @Test("The console and the metrics show a queue's paused items and dead letters, and the card says why they failed")
+    func failures() async throws {
+        try await run { admin, client in
+            let queue = DistributedQueue<String>(client, at: "/q", deliveries: 2)
+            let hour = RetryPauses(first: .seconds(3_600), longest: .seconds(3_600))
+            try await queue.put("dead")
+            try await queue.receive().giveBack()
+            try await queue.receive().fail(pausing: hour, because: "no such customer")
+            try await queue.put(contentsOf: ["one", "two"])
+            for _ in 0..<2 { try await queue.receive().fail(pausing: hour, because: "the bank is down") }
+            for text in ["2 items, 0 running, 2 paused", "the bank is down", "1 dead letter", "no such customer"] {
+                try await waitFor(text, at: "/q", admin)
+            }
+            let gauges = ["paused_items 2", "dead_letters 1", "waiters 0"].map { "\nconclave_queue_" + $0 }
+            try await until { try gauges.allSatisfy(admin.ask("/metrics").text.contains) }
+        }
+    }
+
     @Test("Retrying a dead letter in Curator's format puts it back into the queue without its envelope")
     func retryingEnvelopes() async throws {
         try await run { admin, client in

@@ -1,4 +1,5 @@
 import ConclaveCore
+import RecipeLayouts
 import Recipes
 
 /// An item whose put was answered is in the queue exactly once, and any other item at most once. It stays there until
@@ -6,8 +7,9 @@ import Recipes
 ///
 /// Each item has a unique payload, by which it is recognised. An item may vanish without reaching a taker only if the
 /// taking session expired, or if the session's close reported the loss. An item that was taken for a caller who had
-/// already left is put back as a new node. An item that a consumer has finished may be delivered again if the answer
-/// was lost, and the consumer must have claimed it. Source: documentation of `DistributedQueue`.
+/// already left is put back as a new node. A paused item is in exactly one place too, and has an entry in the index of
+/// due times. An item may be delivered again after its work is done, but not after `finish()` has returned. Source:
+/// documentation of `DistributedQueue`.
 struct QueueOnce: RecipeJudge {
     static let name = "queue: an item is put once and taken once"
 
@@ -22,7 +24,7 @@ struct QueueOnce: RecipeJudge {
         let nodes = QueueNodes(items: place.path)
         // The order of this dictionary is never used, so it cannot affect the result.
         var lives: [[UInt8]: [RecipeHistory.NodeLifetime]] = [:]
-        for life in run.history.lives(below: nodes.items) { lives[place.payload(of: life), default: []].append(life) }
+        for (life, payload) in run.items(at: place) { lives[payload, default: []].append(life) }
         var taken: [[UInt8]: Int] = [:]
         let cleanlyClosed = Set(run.journals.flatMap(\.journal.cleanlyClosedSessions))
         var finished: Set<[UInt8]> = []
@@ -54,7 +56,22 @@ struct QueueOnce: RecipeJudge {
             }
         }
         return lives.values.flatMap(\.self).map(\.path).min().map { "\($0) was put by nobody" }
-            ?? claims(run, nodes)
+            ?? claims(run, nodes) ?? pauses(run, nodes)
+    }
+
+    /// Checks that consumers can find every paused item, and that no item has a claim while it is paused.
+    private static func pauses(_ run: RecipeRun, _ nodes: QueueNodes) -> String? {
+        let entries = run.history.lives.filter { $0.path.hasPrefix(nodes.due + "/") }
+        for life in run.history.lives(below: nodes.paused) {
+            guard let name = ItemRecord(life.value)?.name else { return "\(life.path) is no record" }
+            guard entries.contains(where: { ($0.created, $0.deleted) == (life.created, life.deleted) }) else {
+                return "\(life.path) has been without an entry in the index of due times"
+            }
+            if run.history.lives(of: nodes.claims + "/" + name).contains(where: { $0.isThere(at: life.created) }) {
+                return "\(life.path) has kept its claim"
+            }
+        }
+        return nil
     }
 
     /// Whether a consumer that had claimed the item removed it. Such a consumer has done the work.
@@ -75,5 +92,17 @@ struct QueueOnce: RecipeJudge {
             }
         }
         return nil
+    }
+}
+
+extension RecipeRun {
+    /// Returns the nodes that have held the items of a queue, in the line or during a pause, in the order of their
+    /// creation.
+    func items(at place: Scenario.Place) -> [(life: RecipeHistory.NodeLifetime, payload: [UInt8])] {
+        let inLine = history.lives(below: place.path).map { (life: $0, payload: place.payload(of: $0)) }
+        let paused = history.lives(below: QueueNodes(items: place.path).paused).map {
+            (life: $0, payload: ItemRecord($0.value)?.item ?? [])
+        }
+        return (inLine + paused).sorted { $0.life.created < $1.life.created }
     }
 }

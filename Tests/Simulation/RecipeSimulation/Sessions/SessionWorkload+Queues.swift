@@ -66,16 +66,19 @@ extension SessionWorkload {
                 if program.chance({ $0.chance(perMille: 300) }) {
                     await program.pause(program.chance { $0.magnitude(1...2_000) })
                 }
-                guard await judged({ try await delivery.finish() }) != nil else { return }
                 program.journal.takes.append(.init(path: place.path, payloads: [delivery.item], isByConsumer: true))
+                guard await judged({ try await delivery.finish() }) != nil else { return }
+                // Once `finish()` has returned, the item is gone as if it had been taken.
+                program.journal.takes.append(.init(path: place.path, payloads: [delivery.item]))
             case 7: _ = await judged { try await delivery.giveBack() }
             case 8:
-                // A long pause can outlast its session, so that another client has to adopt the item.
+                // A long pause can outlast its session, so that another client has to end it.
                 let pause = Duration.milliseconds(program.chance { $0.magnitude(1...300) })
                 let hasFailed = program.chance { $0.chance(perMille: 500) }
                 _ = await judged {
                     hasFailed
-                        ? try await delivery.fail(pausing: RetryPauses(first: pause, longest: pause))
+                        ? try await delivery.fail(
+                            pausing: RetryPauses(first: pause, longest: pause), because: "by chance")
                         : try await delivery.giveBack(after: pause)
                 }
             // Drop the delivery, as a program would that forgets about it.
@@ -86,16 +89,28 @@ extension SessionWorkload {
 
     /// At the end of the run, puts items for the clients that are waiting for one.
     private func relieve(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>) async {
+        await endDistantPauses(place, queue)
         guard await !isAnybodyWaiting(in: QueueNodes(items: place.path).putters, place) else { return }
         for _ in 0..<place.limit { await put(place, queue, isTry: true) }
     }
 
     /// At the end of the run, takes an item to make room for the producers that are waiting.
     private func makeRoom(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>) async {
+        await endDistantPauses(place, queue)
         guard place.capacity != nil, await !isAnybodyWaiting(in: QueueNodes(items: place.path).takers, place),
             let item = try? await queue.tryTake()
         else { return }
         program.journal.takes.append(.init(path: place.path, payloads: [item]))
+    }
+
+    /// Retries the items that a jump of a wall clock has paused for longer than any consumer has asked, as an operator
+    /// would. They could otherwise fill a bounded queue for days.
+    private func endDistantPauses(_ place: Scenario.Place, _ queue: DistributedQueue<[UInt8]>) async {
+        // The helper is started again after a failure.
+        guard place.capacity != nil, let entries = try? await queue.list() else { return }
+        for entry in entries where entry.retryMilliseconds ?? 0 > program.process.wallTime.milliseconds + 1_000 {
+            _ = try? await QueueOperator(client, at: place.path).endPause(of: entry.name)
+        }
     }
 
     /// Whether a client is waiting in this line of a bounded queue. Non-blocking calls overtake waiting clients. If

@@ -35,6 +35,15 @@ struct CostTableTests {
         return CountLimits.Row(name: name, values: counts.withLock { $0 })
     }
 
+    @Test("A healthy job costs at most half more beside 3,000 or 30,000 paused jobs", arguments: CostedQueue.allCases)
+    func pausedJobs(_ queue: CostedQueue) async throws {
+        let alone = try await Self.count(queue.paused, size: 0, hasExtensions: true).values.compactMap(\.self)
+        for size in [3_000, 30_000] {
+            let beside = try await Self.count(queue.paused, size: size, hasExtensions: true).values.compactMap(\.self)
+            #expect(zip(beside, alone).allSatisfy { $0 <= 1.5 * $1 }, "\(beside) beside \(size), and \(alone) alone")
+        }
+    }
+
     @Test("No recipe needs more requests, bytes or notifications than its limit in any situation")
     func costs() async throws {
         var counts: [CountLimits.Row] = []

@@ -1,6 +1,8 @@
 import ConclaveClient
+import RecipeLayouts
 import Recipes
 import Synchronization
+import Testing
 
 /// The three kinds of queue, and the situations of their workers. The producer's traffic is not counted.
 enum CostedQueue: String, CaseIterable {
@@ -19,10 +21,40 @@ enum CostedQueue: String, CaseIterable {
         switch self {
         case .fifo: try await DistributedQueue<String>(client, at: path).put(contentsOf: items)
         case .priority: try await PriorityQueue<String>(client, at: path).put(contentsOf: items, priority: 1)
-        case .delay:
-            let queue = DelayQueue<String>(client, at: path)
-            try await withThrowingDiscardingTaskGroup { group in
-                for item in items { group.addTask { try await queue.put(item, after: delay) } }
+        case .delay: try await DelayQueue<String>(client, at: path).put(contentsOf: items, after: delay)
+        }
+    }
+
+    /// Stores paused items in the documented layout, a hundred for each second, because failing so many jobs is slow.
+    private func storePaused(_ count: Int, _ bench: CostBench) async throws {
+        let (client, nodes) = (bench.outsider, QueueNodes(items: CostBench.path))
+        let now = client.runtime.wallTime.milliseconds
+        try await client.ensurePath(nodes.paused)
+        for batch in 0..<count / 100 {
+            let second = now / 1_000 + 3_600 + Int64(batch)
+            let folder = "\(nodes.due)/\(second / 1_000)/\(second % 1_000)"
+            try await client.ensurePath(folder)
+            var creates: [WriteOperation] = []
+            for number in 0..<100 {
+                let name = "qn-\(1_000_000_000 + 100 * batch + number)"
+                let record = ItemRecord(name: name, deliveries: 1, since: now, due: second * 1_000, failure: nil)
+                creates.append(.create("\(nodes.paused)/\(name)\(ItemRecord.pausedSuffix)", record.data))
+                creates.append(.create("\(folder)/0-\(name)", []))
+            }
+            try await client.transaction(creates)
+        }
+        let stored = try await DistributedQueue<String>(client, at: CostBench.path).count()
+        #expect(stored == count)
+    }
+
+    /// Counts the traffic of one worker for a healthy job, while `count` other jobs are paused for an hour.
+    private func healthyJob(beside count: Int, _ bench: CostBench) async throws -> CostCase.Counts {
+        try await storePaused(count, bench)
+        let tally = try await work(bench.clients(1), bench)
+        return try await bench.count(per: 50) {
+            for number in 1...50 {
+                try await put(1, bench)
+                try await wait(for: number, tally, bench)
             }
         }
     }
@@ -54,6 +86,11 @@ enum CostedQueue: String, CaseIterable {
 
     private func wait(for count: Int, _ tally: Tally, _ bench: CostBench) async throws {
         while tally.done.load(ordering: .relaxed) < count { try await bench.pause(.milliseconds(50)) }
+    }
+
+    /// A healthy job beside paused jobs. ``CostTableTests`` also compares it with a job beside none.
+    var paused: CostCase {
+        CostCase(name: rawValue + "/paused", size: 3_000) { try await healthyJob(beside: $0.size, $0) }
     }
 
     var cases: [CostCase] {
@@ -103,6 +140,23 @@ enum CostedQueue: String, CaseIterable {
                 try await work([bench.outsider], tasks: bench.size, for: .seconds(200), bench)
                 try await work(bench.clients(10), bench)
                 return try await bench.countIdle(per: 10)
+            },
+            paused,
+            CostCase(name: rawValue + "/retry", size: 3) { bench in
+                let (tally, clients) = (Tally(), try await bench.clients(bench.size))
+                try await bench.start(clients) { client in
+                    try await consume(client, tasks: 4) { delivery in
+                        guard delivery.count > 1 else { return try await delivery.fail(pausing: .init(), because: "") }
+                        tally.done.add(1, ordering: .relaxed)
+                    }
+                }
+                return try await bench.count(per: 200) {
+                    for _ in 0..<200 {
+                        try await put(1, bench)
+                        try await bench.pause(.milliseconds(50))
+                    }
+                    try await wait(for: 200, tally, bench)
+                }
             },
             CostCase(name: rawValue + "/paths") { bench in
                 // Only a client that is not first in a queue's line has to poll.

@@ -152,8 +152,14 @@ package struct TopBoard {
                 counts[2] == 0 ? "-" : counts[3] < 60 ? "\(counts[3]) s" : DurationText.format(.seconds(counts[3]))
             return [kind + "s"] + counts.prefix(3).map { "\($0)" } + [wait]
         }
-        return used.isEmpty
-            ? [] : Columns.table([["", "in use", "hold", "wait", "longest wait"].map(style.dim)] + used)
+        let states = [
+            ("waiters", "waiting"), ("holders", "running"), ("paused_items", "paused"), ("dead_letters", "dead"),
+        ]
+        let items = states.compactMap { key, word in metrics["conclave_queue_\(key)"].map { (count: Int($0), word) } }
+        let line = "queue items: " + items.map { "\($0) \($1)" }.joined(separator: ", ")
+        return
+            (used.isEmpty ? [] : Columns.table([["", "in use", "hold", "wait", "longest wait"].map(style.dim)] + used))
+            + (items.count == states.count && items.contains { $0.count > 0 } ? [line] : [])
     }
 
     private static func numbers(in answer: WordProbe.Answer) -> [Substring: Double] {

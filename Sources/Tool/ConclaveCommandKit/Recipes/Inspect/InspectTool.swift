@@ -21,8 +21,9 @@ package enum InspectTool: ToolCommand {
             if the servers know that moment, which Apache's servers rarely do. All times are \
             accurate only if this machine's clock agrees with the servers'.
 
-            For a parent such as /locks, it lists the locks in use anywhere below that path. It also shows a \
-            schedule's next and recent runs, an agreement's participants, and whether a 'conclave once' job is done.
+            For a parent such as /locks, it lists the locks in use and the queues anywhere below that path. It also \
+            shows a queue's running items, a schedule's next and recent runs, an agreement's participants, and whether \
+            a 'conclave once' job is done.
 
             Other recipes are recognised by their node layout; if two recipes share a layout, both are named. A path \
             that does not exist is not an error, because a free lock leaves no node.
@@ -59,8 +60,18 @@ package enum InspectTool: ToolCommand {
         if let nested, !nested.found.isEmpty || !nested.isComplete {
             lines = self.lines(path, nested, now: now, console)
         }
+        if let queues = nested?.queues, !queues.isEmpty {
+            let head = ["path"] + queues[0].counts.map(\.state) + ["dead"]
+            let rows = queues.map { [$0.path.visible()] + ($0.counts.map(\.count) + [$0.deadLetters]).map { "\($0)" } }
+            lines.append(style.bold("\(path): \(PathKind.count(queues.count, "queue")) below this path"))
+            lines += Columns.table([head.map(style.dim)] + rows)
+        }
         if let schedule = found.schedule { lines += ScheduleText.lines(path, schedule, now: now, style: style) }
         if lines.isEmpty { lines = ["\(path): \(found.kind.text)"] }
+        lines += Columns.table(
+            (found.items?.jobs ?? []).map {
+                [$0.name.visible(), "running for \(age($0.sinceMilliseconds, now))", "with \($0.consumer.visible())"]
+            })
         if found.kind == .missing { lines.append("\(path) does not exist") }
         if found.isDone { lines.append("\(Once.donePath(path)) exists: for 'conclave once' the work is done") }
         return lines
@@ -164,7 +175,9 @@ package enum InspectTool: ToolCommand {
         if let nested {
             let locks = nested.found.map { json($0.path, $0.lock, nil, limit: limit) }
             members += [("locks", .array(locks)), ("locksComplete", .bool(nested.isComplete))]
+            if !nested.queues.isEmpty { members.append(("queues", .array(nested.queues.map(\.json)))) }
         }
+        if let items = found.items { members.append(("items", items.json)) }
         if let schedule = found.schedule { members.append(("schedule", .object(ScheduleText.members(schedule)))) }
         if found.isDone { members.append(("done", .bool(true))) }
         if found.kind.name == "agreement" {

@@ -17,6 +17,8 @@ struct Inspection: Sendable {
     private(set) var isDone = false
     /// The processes of each participant of an agreement: first the active process, then its standbys.
     private(set) var participants: [(name: String, processes: [Contender])] = []
+    /// The numbers of items, if the path is a queue.
+    private(set) var items: QueueSummary?
     /// Whether the path has children but no holder of its own, so that it may be the parent of locks.
     private(set) var mayHaveNestedLocks = false
 
@@ -33,6 +35,13 @@ struct Inspection: Sendable {
         let path = facts.path
         kind = PathKind.describing(facts)
         if try await readKazoo(facts, client, limit: limit) { return }
+        if kind.name == RecipeKind.queue.rawValue {
+            let summary = try await QueueSummary(path, children: facts.children, jobLimit: limit, client)
+            items = summary
+            kind = PathKind(name: kind.name, text: summary.text + PathKind.hint("queue list \(path)"))
+            // The search for a lock's contenders would read every item.
+            if facts.children.allSatisfy({ QueueMarks.beginsAsItem(ArraySlice($0.utf8)) }) { return }
+        }
         queue = try await Contenders(client, at: path).list(limit: limit)
         // A member's random name may happen to end in ten digits, which makes it look like a lock contender.
         if ["group", "service", "barrier", "double-barrier"].contains(kind.name),
@@ -73,7 +82,7 @@ struct Inspection: Sendable {
             return PathKind.Facts(
                 path: path, node: node, children: names, sample: sample,
                 hasQueueState: queueState?.contains {
-                    [.claims, .marks, .takers].contains(QueueStateChild(rawValue: $0))
+                    [.claims, .marks, .takers, .paused, .stamp].contains(QueueStateChild(rawValue: $0))
                 } ?? false)
         } catch {
             guard error.code == .noNode else { throw error }

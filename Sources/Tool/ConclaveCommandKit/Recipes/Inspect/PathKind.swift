@@ -36,7 +36,7 @@ package struct PathKind: Equatable, Sendable {
             PathKind(name: kind.rawValue, text: text + (command.map(hint) ?? ""))
         }
         switch (kind, CountBarrierValue(bytes)?.count) {
-        case (.queue, _): return described("a queue with \(count(items, "item"))", see: "queue list \(path)")
+        case (.queue, _): return described("a queue")
         case (.agreement, _): return described("an agreement", see: "agree status \(path)")
         case (.commands, _): return described("a command channel", see: "commands status \(path)")
         case (.partitioner, _):
@@ -66,7 +66,7 @@ package struct PathKind: Equatable, Sendable {
         }
     }
 
-    private static func hint(_ command: String) -> String { "; see '\(Tool.name) \(command)'" }
+    static func hint(_ command: String) -> String { "; see '\(Tool.name) \(command)'" }
 
     private static func plain(_ facts: Facts) -> PathKind {
         let number = facts.children.count

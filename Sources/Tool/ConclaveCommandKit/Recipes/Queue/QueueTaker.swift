@@ -18,12 +18,12 @@ struct QueueTaker: Sendable {
     private let wait: Duration?
     private let console: Console
 
-    init(_ form: QueueForm, _ settings: QueueForm.Settings, wait: Duration?, console: Console) {
+    init(_ form: QueueForm, _ settings: QueueForm.Settings, followsItems: Bool, wait: Duration?, console: Console) {
         self.form = form
         self.settings = settings
         self.wait = wait
         self.console = console
-        queue = form.queue(settings)
+        queue = ToolQueue(form, settings, followsItems: followsItems)
     }
 
     /// Takes one item and prints it. `printed` converts the item to the bytes that are written.
@@ -71,7 +71,6 @@ struct QueueTaker: Sendable {
                 "\(delivery.name) was printed, but may be handed out again: \(error.message)",
                 status: Tool.failure(error).status)
         }
-        await delivery.waitUntilSettled()
     }
 
     private func giveBack(_ taken: Taken) async {

@@ -4,13 +4,14 @@ import ConclaveCore
 import ConclaveSystem
 import RecipeLayouts
 import Recipes
+import Synchronization
 
 /// A type-erased FIFO, priority or delay queue, with the operations that the tool needs.
 struct ToolQueue: Sendable {
     let take: @Sendable (Duration?) async throws -> [UInt8]
     let tryTake: @Sendable () async throws -> [UInt8]?
-    let receive: @Sendable (Duration?) async throws -> QueueDelivery<[UInt8]>
-    let tryReceive: @Sendable () async throws -> QueueDelivery<[UInt8]>?
+    private(set) var receive: @Sendable (Duration?) async throws -> QueueDelivery<[UInt8]>
+    private(set) var tryReceive: @Sendable () async throws -> QueueDelivery<[UInt8]>?
     let count: @Sendable () async throws -> Int
     /// Visits items in queue order, up to a limit, without loading all of them into memory.
     let forEach: @Sendable (Int, (QueueEntry) -> Void) async throws -> Void
@@ -41,14 +42,48 @@ struct ToolQueue: Sendable {
         count = { try await queue.count() }
         forEach = { try await queue.forEach(limit: $0, $1) }
     }
+
+    /// - Parameter followsItems: whether to change the form if a claimed item shows that it is wrong, as it may be for
+    ///   a queue that was empty. That item is then put back, because it may not be due or the most urgent.
+    init(_ form: QueueForm, _ settings: QueueForm.Settings, followsItems: Bool) {
+        self = form.queue(settings)
+        guard followsItems else { return }
+        let current = CurrentQueue(form, self)
+        @Sendable func accepts(_ delivery: QueueDelivery<[UInt8]>) async throws -> Bool {
+            let found = QueueForm.of(items: [delivery.name]).form
+            guard found.strictness > current.value.withLock({ $0.form.strictness }) else { return true }
+            let queue = found.queue(settings)
+            current.value.withLock { $0 = (found, queue) }
+            try await delivery.putBack()
+            return false
+        }
+        receive = { timeout in
+            while true {
+                let delivery = try await current.value.withLock { $0.queue }.receive(timeout)
+                if try await accepts(delivery) { return delivery }
+            }
+        }
+        tryReceive = {
+            while let delivery = try await current.value.withLock({ $0.queue }).tryReceive() {
+                if try await accepts(delivery) { return delivery }
+            }
+            return nil
+        }
+    }
+
+    private final class CurrentQueue: Sendable {
+        let value: Mutex<(form: QueueForm, queue: ToolQueue)>
+
+        init(_ form: QueueForm, _ queue: ToolQueue) { value = Mutex((form, queue)) }
+    }
 }
 
 /// The kinds of queue that `--form` selects.
 enum QueueForm: Equatable {
     struct Settings {
         let client: ZooKeeperClient
-        let path: String
-        let layout: QueueLayout?
+        var path: String
+        var layout: QueueLayout?
         let limit: Int?
         let deliveries: Int?
         let identity: String
@@ -58,8 +93,10 @@ enum QueueForm: Equatable {
     case priority(Int32)
     case delay(Duration)
 
-    /// Reads the kind of queue from the options. `--priority` and `--delay` each imply the matching kind.
-    init(_ arguments: Arguments) throws(UsageError) {
+    /// Reads the kind of queue from the options, or returns `nil` if they name none. `--priority` and `--delay` each
+    /// imply the matching kind.
+    init?(_ arguments: Arguments) throws(UsageError) {
+        guard [QueueTool.form, QueueTool.priority, QueueTool.delay].contains(where: arguments.has) else { return nil }
         let priority = try arguments.integer(QueueTool.priority, in: Int(Int32.min)...Int(Int32.max))
         let delay = try arguments.duration(QueueTool.delay)
         if priority != nil, delay != nil { throw UsageError("use --priority or --delay, not both") }
@@ -73,6 +110,57 @@ enum QueueForm: Equatable {
         case "priority": self = .priority(Int32(truncatingIfNeeded: priority ?? 0))
         case "delay": self = .delay(delay ?? .zero)
         default: throw UsageError("--form must be fifo, priority or delay, not \"\(name)\"")
+        }
+    }
+
+    /// Returns the form that the names of a queue's items state, and their layout if they all have the same.
+    static func of(items names: [String]) -> (form: QueueForm, layout: QueueLayout?) {
+        let items = names.map { ArraySlice($0.utf8) }.compactMap { name in
+            ItemRank(name).map { (rank: $0, layout: ItemLayout(of: name)) }
+        }
+        let layouts = Set(items.map(\.layout))
+        let layout: QueueLayout? = layouts == [.kazoo] ? .kazoo : layouts == [.curator] ? .curator : nil
+        if items.contains(where: { $0.rank.due != nil }) { return (.delay(.zero), layout) }
+        // kazoo gives a priority even to the items of a FIFO queue.
+        let hasPriorities = items.contains {
+            $0.rank.priority != nil && ($0.layout != .kazoo || $0.rank.priority != ItemLayout.kazooPriority)
+        }
+        return (hasPriorities ? .priority(layout == .kazoo ? ItemLayout.kazooPriority : 0) : .fifo, layout)
+    }
+
+    /// Returns the form for an action, and sets the layout. What the options leave open is taken from the queue's
+    /// items.
+    static func resolving(_ chosen: QueueForm?, _ settings: inout Settings, for action: String) async throws
+        -> QueueForm
+    {
+        let needsLayout = ["put", "retry"].contains(action) && settings.layout == nil && chosen?.isDelayed != true
+        guard needsLayout || chosen == nil && !["size", "remove"].contains(action) else { return chosen ?? .fifo }
+        let (client, path) = (settings.client, settings.path)
+        var names: [String] = []
+        do {
+            // A script may put one item at a time, so a put never downloads a long queue.
+            names = try await client.ask { client throws(ZooKeeperError) in
+                try await QueueOperator(client, at: path).sampleNames(longestListing: action == "put" ? 1_000 : .max)
+            }
+        } catch {
+            // A producer need not be allowed to read the queue.
+            guard error.code == .noAuth else { throw error }
+        }
+        let found = of(items: names)
+        // The form of another library's items says nothing about the layout that an option names.
+        let form = chosen ?? ([nil, found.layout].contains(settings.layout) ? found.form : .fifo)
+        settings.layout = settings.layout ?? found.layout
+        return form
+    }
+
+    var isDelayed: Bool { strictness == 2 }
+
+    /// Orders the forms, so that a consumer of a later form treats the items of an earlier one correctly.
+    fileprivate var strictness: Int {
+        switch self {
+        case .fifo: 0
+        case .priority: 1
+        case .delay: 2
         }
     }
 
@@ -96,18 +184,18 @@ enum QueueForm: Equatable {
         }
     }
 
-    /// Puts dead letters back; returns how many there were.
-    func retry(_ settings: Settings, limit: Int?) async throws -> Int {
-        let (client, path) = (settings.client, settings.path)
-        return switch self {
-        case .fifo:
-            try await DistributedQueue<[UInt8]>(client, at: path, layout: settings.layout ?? .zooKeeper)
-                .retryDeadLetters(limit: limit)
-        case .priority(let priority):
-            try await PriorityQueue<[UInt8]>(client, at: path, layout: settings.layout ?? .curator)
-                .retryDeadLetters(priority: priority, limit: limit)
-        case .delay: try await DelayQueue<[UInt8]>(client, at: path).retryDeadLetters(limit: limit)
+    /// Where a retried dead letter goes, unless it keeps its original place.
+    var place: ItemPlace {
+        switch self {
+        case .fifo: .atTheEnd
+        case .priority(let priority): .priority(priority)
+        case .delay: .due(milliseconds: SystemClock.wallTime().milliseconds)
         }
+    }
+
+    func queueOperator(_ settings: Settings) -> QueueOperator {
+        let layout = isDelayed ? .curator : settings.layout ?? (self == .fifo ? .zooKeeper : .curator)
+        return QueueOperator(settings.client, at: settings.path, layout: layout)
     }
 
     func put(_ items: [[UInt8]], _ settings: Settings, timeout: Duration?) async throws -> Int32 {
@@ -124,7 +212,7 @@ enum QueueForm: Equatable {
                 try await queue.put(contentsOf: items, priority: priority, timeout: timeout)
             case .delay(let delay):
                 let queue = DelayQueue<[UInt8]>(client, at: path, limit: limit)
-                for item in items { try await queue.put(item, after: delay, timeout: timeout) }
+                try await queue.put(contentsOf: items, after: delay, timeout: timeout)
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             throw ToolFailure("the queue at \(path) is full", status: ExitCode.notAcquired)
@@ -150,21 +238,14 @@ extension QueueTool {
                 words: words, path: path, token: delivery.token, grace: grace, client: client, isContended: false,
                 input: delivery.item)
             let result = try await run(command, for: delivery, context.with(environment: environment))
-            switch result {
-            case .ended(status: 0):
-                try await delivery.finish()
-                left = left.map { $0 - 1 }
-            case .ended(let status):
-                context.console.errorLine("\(Tool.name) queue: \(words[0]) ended with \(status) for \(delivery.name)")
-                // A command that was stopped by a signal has not failed, so put the item back without a retry delay.
-                guard context.interrupts.handled == nil else {
-                    try await delivery.putBack()
-                    break
-                }
-                try await delivery.fail(pausing: RetryPauses())
-            // The claim was lost, so whichever consumer gets the item next retries it. Dropping the delivery releases
-            // the item.
-            case .lost, .revoked: break
+            if case .ended(status: 0) = result { left = left.map { $0 - 1 } }
+            do {
+                try await record(result, of: words[0], for: delivery, context)
+            } catch {
+                // An operator may have removed the item. Otherwise it is redelivered, and the other items need not
+                // wait.
+                guard error.code == .holdLost else { throw error }
+                context.console.errorLine("\(Tool.name) queue: \(delivery.name): \(error.message)")
             }
             await delivery.waitUntilSettled()
             // A signal that was forwarded to the command also asks this process to exit.
@@ -172,6 +253,23 @@ extension QueueTool {
             try Task.checkCancellation()
         }
         return ExitCode.success
+    }
+
+    private static func record(
+        _ result: HeldCommand.Result, of program: String, for delivery: QueueDelivery<[UInt8]>, _ context: ToolContext
+    ) async throws(ZooKeeperError) {
+        switch result {
+        case .ended(status: 0): try await delivery.finish()
+        case .ended(let status):
+            let failure = "\(program) ended with \(status)"
+            context.console.errorLine("\(Tool.name) queue: \(failure) for \(delivery.name)")
+            // A command that was stopped by a signal has not failed, so put the item back without a retry delay.
+            guard context.interrupts.handled == nil else { return try await delivery.putBack() }
+            try await delivery.fail(pausing: RetryPauses(), because: failure)
+        // The claim was lost, so whichever consumer gets the item next retries it. Dropping the delivery releases the
+        // item.
+        case .lost, .revoked: break
+        }
     }
 
     /// Runs the command for one item. If the command cannot be started, the item returns to the queue, and this

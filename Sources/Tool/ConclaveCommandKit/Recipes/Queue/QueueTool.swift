@@ -7,7 +7,7 @@ import Recipes
 package enum QueueTool: ToolCommand {
     static let form = OptionSpecification(
         "--form", value: "FORM", offers: .words(["fifo", "priority", "delay"]),
-        help: "kind of queue: fifo, priority or delay (default: fifo); every client of PATH must use the same")
+        help: "kind of queue: fifo, priority or delay (default: that of the items, or else fifo)")
     static let priority = OptionSpecification(
         "--priority", value: "NUMBER", for: ["put retry": "use a priority queue; lower numbers come first"])
     static let delay = OptionSpecification(
@@ -16,7 +16,8 @@ package enum QueueTool: ToolCommand {
         "--layout", value: "LAYOUT", offers: .words(["zookeeper", "curator", "kazoo"]),
         for: [
             "put retry":
-                "name the nodes as zookeeper, curator or kazoo does (default: zookeeper; for priority queues curator)"
+                "name the nodes as zookeeper, curator or kazoo does (default: as the items are named, or else "
+                + "zookeeper, and curator for priority queues)"
         ])
     static let limit = OptionSpecification(
         "--limit", value: "NUMBER",
@@ -28,14 +29,17 @@ package enum QueueTool: ToolCommand {
         "--lines", for: ["put": "create one item for each non-empty line of standard input"])
     static let count = OptionSpecification(
         "--count", value: "NUMBER",
-        for: ["take": "take this many items (default: 1)", "consume retry": "exit after this many items"])
+        for: [
+            "take": "take this many items (default: 1)", "consume": "exit after this many items have succeeded",
+            "retry": "put back at most this many dead letters",
+        ])
     static let timeout = OptionSpecification(
         "--timeout", value: "TIME",
         for: ["put take": "wait at most this long for room or for an item: 500ms, 5s, 1m30s, 2h (default: no limit)"])
     static let try_ = OptionSpecification("--try", for: ["put take": "do not wait"])
     static let deliveries = OptionSpecification(
         "--deliveries", value: "NUMBER",
-        for: ["consume": "try an item this many times, then move it to PATH-dead (default: 5)"])
+        for: ["consume": "try an item this many times, then move it to PATH-dead (default: 10)"])
     static let grace = OptionSpecification("--grace", value: "TIME", for: ["consume": LockTool.grace.help])
     static let json = OptionSpecification("--json", for: ["take list": "print each item as a JSON object"])
 
@@ -52,11 +56,14 @@ package enum QueueTool: ToolCommand {
             .init(
                 "consume", "PATH -- COMMAND …", arguments: 2...Int.max, runsCommand: true,
                 help: "run COMMAND for each item, one at a time"),
-            .init("list", "PATH", arguments: 1...1, help: "print the items and the consumers that have claimed them"),
+            .init("list", "PATH", arguments: 1...1, help: "print the items, what each is doing, and why it has failed"),
             .init("size", "PATH", arguments: 1...1, help: "print the number of items"),
             .init(
-                "retry", "PATH", arguments: 1...1,
-                help: "put the items of PATH-dead back into the queue, and print how many there were"),
+                "retry", "PATH [NAME …]", arguments: 1...Int.max,
+                help: "run the named paused or dead items now, or else all of PATH-dead; print how many there were"),
+            .init(
+                "remove", "PATH NAME …", arguments: 2...Int.max,
+                help: "remove the named items, and cancel their deliveries"),
         ],
         examples: """
             conclave queue put /queues/mail --lines < addresses
@@ -68,10 +75,13 @@ package enum QueueTool: ToolCommand {
             CONCLAVE_FENCING_TOKEN holds a fencing token.
 
             If COMMAND exits with status 0, the item is removed. If COMMAND fails or this process dies, the item is \
-            redelivered to any consumer. Retries after failures are delayed by 1, 4, 16 and 64 seconds, even if this \
-            process exits, and other items do not wait for them. While COMMAND fails for every item, the failed items \
-            are retried one at a time, up to 30 seconds apart. An item that fails too often moves to the dead-letter \
-            queue PATH-dead.
+            redelivered to any consumer. A failed item pauses for 1, 4, 16, 64 and 256 seconds, and then for five \
+            minutes each time, even if this process exits. Other items do not wait for it. An item that fails too \
+            often moves to the dead-letter queue PATH-dead.
+
+            NAME is an item's name in 'list' and in the log. A dead letter answers to its original name at PATH, and \
+            to its own name at PATH-dead. It is retried with its original priority and layout, unless an option sets \
+            them.
 
             \(LockTool.supervision)
 
@@ -91,10 +101,12 @@ package enum QueueTool: ToolCommand {
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let action = arguments.action
         let path = try arguments.path(at: 1)
-        let form = try QueueForm(arguments)
+        let chosen = try QueueForm(arguments)
+        let names = arguments.positional.dropFirst(2)
+        if action == "retry", !names.isEmpty, arguments.has(count) { throw UsageError("use --count or NAME, not both") }
         let layout = try QueueForm.layout(arguments)
         let limit = try arguments.integer(limit, in: 1...1_000_000)
-        let deliveries = try arguments.integer(deliveries, in: 1...1_000_000) ?? 5
+        let deliveries = try arguments.integer(deliveries, in: 1...1_000_000) ?? 10
         let wait = try LockTool.waitLimit(arguments)
         let count = try arguments.integer(count, in: 1...Int.max)
         let grace = try arguments.duration(grace) ?? LockTool.defaultGrace
@@ -111,8 +123,10 @@ package enum QueueTool: ToolCommand {
             // Items claimed by a lost session are redelivered, to this consumer or to another.
             return try await ConnectionOptions.withSessions(arguments, context) { client in
                 do {
-                    return try await consume(
-                        form.queue(settings(client)), client, words, &left, path, grace, context)
+                    var settings = settings(client)
+                    let form = try await QueueForm.resolving(chosen, &settings, for: action)
+                    let queue = ToolQueue(form, settings, followsItems: chosen == nil)
+                    return try await consume(queue, client, words, &left, path, grace, context)
                 } catch let error as ZooKeeperError {
                     // After a signal that was forwarded to the command, exit instead of resuming with a new session.
                     guard let signal = context.interrupts.handled else { throw error }
@@ -121,11 +135,15 @@ package enum QueueTool: ToolCommand {
             }
         }
         return try await ConnectionOptions.withClient(arguments, context) { client in
-            let settings = settings(client)
+            var settings = settings(client)
+            let origin = action == "retry" && !names.isEmpty ? try await origin(of: settings) : nil
+            if let origin { settings.path = origin }
+            let form = try await QueueForm.resolving(chosen, &settings, for: action)
             switch action {
             case "put": return try await form.put(items, settings, timeout: wait)
             case "take":
-                let taker = QueueTaker(form, settings, wait: wait, console: context.console)
+                let taker = QueueTaker(
+                    form, settings, followsItems: chosen == nil, wait: wait, console: context.console)
                 for _ in 0..<(count ?? 1) {
                     try await taker.take(isLine: count != nil || arguments.has(json)) { item in
                         arguments.has(json) ? Array(JSON.object([member(item)]).text.utf8) : item
@@ -133,10 +151,23 @@ package enum QueueTool: ToolCommand {
                 }
                 return ExitCode.success
             case "list":
-                try await list(form.queue(settings), limit ?? 1_000, arguments, context)
+                try await list(
+                    form.queue(settings), settings, isDelayed: form.isDelayed, asJSON: arguments.has(json),
+                    context.console)
                 return ExitCode.success
             case "retry":
-                context.console.line("\(try await form.retry(settings, limit: count))")
+                let keepsPlaces = layout == nil && !arguments.has(priority)
+                for name in names {
+                    try await retry(name, isLetter: origin != nil, form, keepsPlace: keepsPlaces, settings)
+                }
+                let retried =
+                    names.isEmpty
+                    ? try await form.queueOperator(settings)
+                        .retryDeadLetters(at: form.place, keepsPlaces: keepsPlaces, limit: count) : names.count
+                context.console.line("\(retried)")
+                return ExitCode.success
+            case "remove":
+                for name in names { try await remove(name, settings) }
                 return ExitCode.success
             default:
                 context.console.line("\(try await form.queue(settings).count())")
@@ -153,36 +184,5 @@ package enum QueueTool: ToolCommand {
         }
         guard arguments.has(lines) else { return [try await StandardInput.whole()] }
         return try await StandardInput.allLines().filter { !$0.isEmpty }.map(ByteText.bytes)
-    }
-
-    private static func list(
-        _ queue: ToolQueue, _ limit: Int, _ arguments: Arguments, _ context: ToolContext
-    ) async throws {
-        var rows: [[String]] = []
-        try await queue.forEach(limit) { entry in
-            guard !arguments.has(json) else { return context.console.line(object(entry).text) }
-            let by = entry.consumer.map { DataText.text(Array($0.utf8), forTerminal: true) }
-            rows.append([
-                entry.name, entry.rank.map { "\($0)" } ?? "", DateText.precise(entry.sinceMilliseconds),
-                entry.deliveries == 0 ? "" : "tried \(entry.deliveries)×", by.map { "with \($0)" } ?? "",
-                DataText.preview(entry.bytes, limit: 60),
-            ])
-        }
-        for line in Columns.table(rows) { context.console.line(line) }
-    }
-
-    private static func object(_ entry: QueueEntry) -> JSON {
-        var members: [(key: String, value: JSON)] = [("name", .string(entry.name)), member(entry.bytes)]
-        members += [
-            ("since", .integer(entry.sinceMilliseconds)), ("deliveries", .integer(Int64(entry.deliveries))),
-        ]
-        if let rank = entry.rank { members.append(("rank", .integer(rank))) }
-        if let consumer = entry.consumer { members.append(("consumer", .string(consumer))) }
-        return JSON.object(members)
-    }
-
-    private static func member(_ item: [UInt8]) -> (key: String, value: JSON) {
-        if let text = String(validating: item, as: UTF8.self) { return ("item", .string(text)) }
-        return ("itemBase64", .string(Base64.encode(item)))
     }
 }

@@ -82,12 +82,16 @@ import Testing
         try await withServer { server in
             let client = try await ZooKeeperClient.connect(to: server.connectString)
             let tool = ToolFixture(server: server.connectString)
+            let queue = DistributedQueue<String>(client, at: "/q")
+            try await queue.put(contentsOf: ["paused", "waiting"])
+            try await queue.receive().giveBack(after: .seconds(3_600))
             let result = try await DistributedLock(client, at: "/l").withLock { _ in
                 await tool.run("top", "--timeout", "1m")
             }
             await client.close()
             #expect(
                 result.status == 0 && result.output.contains("standalone") && result.output.contains(/locks +1 +1 +0/))
+            #expect(result.output.contains("queue items: 1 waiting, 0 running, 1 paused, 0 dead"))
         }
         let unused = try ReservedPort(0)
         unused.lend()

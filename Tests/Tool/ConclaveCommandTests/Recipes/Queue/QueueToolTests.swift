@@ -48,6 +48,98 @@ struct QueueToolTests {
         }
     }
 
+    @Test("Without --form and --layout, the tool takes a queue's form and layout from its items")
+    func formOfItems() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "put", "/d", "a", "b", "--delay", "1h").status == 0)
+            #expect(await tool.run("queue", "take", "/d", "--try").status == 4)
+            #expect(await tool.run("queue", "list", "/d").output.contains("due in"))
+            #expect(await tool.run("queue", "put", "/p", "later", "--priority", "9", "--layout", "kazoo").status == 0)
+            #expect(await tool.run("queue", "put", "/p", "now", "--priority", "1").status == 0)
+            #expect(await tool.run("queue", "list", "/p").output.hasPrefix("entry-001-"))
+            #expect(await tool.run("queue", "take", "/p").output == "now")
+        }
+    }
+
+    @Test("A taker that has begun at an empty queue does not run a delayed item early")
+    func formOfLaterItems() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            async let taken = ToolFixture(server: server.connectString).run("queue", "take", "/d")
+            try await tool.poll("inspect", "/d-state/takers") { $0.output.contains("held by") }
+            #expect(await tool.run("queue", "put", "/d", "late", "--delay", "1h").status == 0)
+            #expect(await tool.run("queue", "put", "/d", "soon", "--delay", "10ms").status == 0)
+            #expect(await taken.output == "soon")
+            #expect(await !tool.run("queue", "list", "/d").output.contains("tried"))
+        }
+    }
+
+    @Test("`queue list` and `inspect` tell the states of items apart, and `retry` and `remove` act on single items")
+    func onCall() async throws {
+        try await withServer { server in
+            let (tool, client) = (
+                ToolFixture(server: server.connectString), try await ZooKeeperClient.connect(to: server.connectString)
+            )
+            let queue = PriorityQueue<String>(client, at: "/q/p", deliveries: 2, identity: "ann")
+            try await queue.put(contentsOf: ["dead", "paused", "running", "waiting"], priority: 7)
+            let names = try await queue.list().map(\.name)
+            let hour = RetryPauses(first: .seconds(3_600), longest: .seconds(3_600))
+            try await queue.receive().giveBack()
+            try await queue.receive().fail(pausing: hour, because: "no such customer")
+            try await queue.receive().fail(pausing: hour, because: "the bank is down")
+            let running = try await queue.receive()
+
+            let list = await tool.run("queue", "list", "/q/p")
+            let rows = list.output.split(separator: "\n")
+            try #require(rows.count == 3)
+            #expect(rows[0].contains("retry in") && rows[0].contains("the bank is down"))
+            #expect(rows[1].contains("running for") && rows[1].contains("with ann"))
+            #expect(list.errors.contains("1 dead letter"))
+            let json = await tool.run("queue", "list", "/q/p", "--json").output
+            #expect(json.matches(of: /"state":"(\w+)"/).map(\.1) == ["paused", "running", "waiting"])
+            let dead = await tool.run("queue", "list", "/q/p-dead").output
+            #expect(
+                dead.contains("dead, was \(names[0])") && dead.contains("tried 2×") && dead.contains("no such customer")
+            )
+            let summary = await tool.run("inspect", "/q/p").output
+            #expect(summary.contains("3 items (1 waiting, 1 running, 1 paused) and 1 dead letter"))
+            #expect(summary.contains("with ann"))
+            let parent = await tool.run("inspect", "/q").output
+            #expect(parent.contains(/\/q\/p +1 +0 +1 +1 +1/) && !parent.contains("nobody holds"))
+
+            #expect(await tool.run("queue", "retry", "/q/p", names[3]).status == 1)
+            #expect(await tool.run("queue", "retry", "/q/p", names[0], names[1]).output == "2\n")
+            #expect(await tool.run("queue", "remove", "/q/p", names[2], names[3]).status == 0)
+            #expect(try await running.lost() == .nodeRemoved)
+            #expect(await tool.run("queue", "remove", "/q/p", names[3]).status == 1)
+            let left = try await queue.list()
+            #expect(left.map(\.bytes) == ["paused", "dead"].map { Array($0.utf8) })
+            #expect(left.allSatisfy { $0.rank == 7 && $0.retryMilliseconds == nil })
+            await client.close()
+        }
+    }
+
+    @Test("A name that fits two dead letters is refused, and PATH-dead takes a letter's own name")
+    func ambiguousName() async throws {
+        try await withServer { server in
+            let (tool, client) = (
+                ToolFixture(server: server.connectString), try await ZooKeeperClient.connect(to: server.connectString)
+            )
+            let queue = DistributedQueue<String>(client, at: "/q", deliveries: 1)
+            try await queue.put(contentsOf: ["good", "first", "second"])
+            _ = try await queue.take()
+            for _ in 0..<2 { try await queue.receive().giveBack() }
+            #expect(await tool.run("queue", "retry", "/q", "qn-0000000001").errors.contains("/q-dead NAME"))
+            #expect(await tool.run("queue", "remove", "/q", "qn-0000000000").status == 1)
+            #expect(await tool.run("queue", "retry", "/q-dead", "qn-0000000001").output == "1\n")
+            #expect(await tool.run("queue", "remove", "/q", "qn-0000000001").status == 0)
+            #expect(try await queue.tryTake() == "second")
+            #expect(try await queue.deadLetters.count() == 0)
+            await client.close()
+        }
+    }
+
     @Test("`queue consume` retries a failed item, then makes it a dead letter, which `queue retry` puts back")
     func consume() async throws {
         try await withServer { server in

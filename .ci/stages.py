@@ -172,8 +172,8 @@ STAGES = [
     Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
         f"{INTEROP} Tests/Interop/run overload many-readers new-keys",
     ], needs=["release"]),
-    Stage("job-outage", "deep", "no job becomes a dead letter if all jobs of a queue fail for ten minutes", [
-        f"{INTEROP} Tests/Interop/run job-outage",
+    Stage("job-outage", "deep", "an outage of ten minutes makes no dead letter, and retries begin on time", [
+        f"{INTEROP} Tests/Interop/run job-outage job-retry",
     ], needs=["release"], limit_minutes=40),
     Stage("soak", "deep", "all recipes under timeouts, cancellations, expiries and failovers leave nothing behind", [
         f"{INTEROP} Tests/Interop/run soak",

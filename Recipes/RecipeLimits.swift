@@ -25,6 +25,11 @@ package enum RecipeLimits {
         beyond: "The count stops rising, so a higher delivery limit is never reached.",
         reason: "Restoring the count costs one write per delivery, all in one transaction.")
 
+    package static let resumedAtOnce = Limit(
+        "paused items that a client returns to the line at once", 32, .items,
+        beyond: "The other items that are due follow in further rounds.",
+        reason: "The items of one round share a sync, and are all in the client's memory.")
+
     package static let failureText = Limit(
         "text of the failure that a paused item or a dead letter stores", ItemRecord.textLimitBytes, .bytes,
         beyond: "The text is truncated. The log has all of it.",
@@ -278,8 +283,8 @@ package enum RecipeLimits {
         (
             "Queues",
             [
-                largeItem, consumerIdentity, earlierDeliveries, pausedDeliveries, failureText, unstoredPauses,
-                putBatch, putBatchBytes, sharedBytes,
+                largeItem, consumerIdentity, earlierDeliveries, pausedDeliveries, resumedAtOnce, failureText,
+                unstoredPauses, putBatch, putBatchBytes, sharedBytes,
                 longListing,
                 polledNames, putCredit, producers,
                 readAhead, readAheadBytes,

@@ -52,15 +52,11 @@ package struct QueueOperator: Sendable {
 
     /// Ends the pause of an item. Returns `false` if no item of this name is paused.
     package func endPause(of text: String) async throws(ZooKeeperError) -> Bool {
-        guard let name = QueueItemName(text, ordering: .arrival), let (node, entry) = try await paused(name) else {
+        guard let name = QueueItemName(text, ordering: .arrival), let entry = try await dueEntry(of: name) else {
             return false
         }
-        // If the record has gone, a consumer has just ended the pause.
-        if let error = try await core.taker.dueItems.paused.resume([(name, node, entry)])[0],
-            error.code != .noNode || error.path != nodes.paused(name)
-        {
-            throw error
-        }
+        // If the record has gone meanwhile, a consumer has ended the pause.
+        _ = try await core.taker.dueItems.paused.resume(name, entry: entry)
         return true
     }
 
@@ -110,8 +106,8 @@ package struct QueueOperator: Sendable {
                     return true
                 }
                 guard case .data = found[2] else { return false }
-                guard let (_, entry) = try await paused(name) else { continue }
-                try await client.transaction(([nodes.paused(name)] + [entry].compactMap(\.self)).map { .delete($0) })
+                guard let entry = try await dueEntry(of: name) else { continue }
+                try await client.transaction(nodes.removal(ofPaused: name, entry: entry))
                 return true
             } catch let error where error.code == .noNode || error.code == .badVersion {
                 // A consumer has claimed, paused or resumed the item meanwhile.
@@ -120,11 +116,13 @@ package struct QueueOperator: Sendable {
         throw ZooKeeperError(.badVersion, path: nodes.item(name), message: "the item has changed repeatedly")
     }
 
-    /// Returns a paused item's record, and the path of its entry in the index of due times unless that is missing.
-    private func paused(_ name: QueueItemName) async throws(ZooKeeperError) -> (node: NodeData, entry: String?)? {
+    /// Returns the path of a paused item's entry in the index of due times. The result is `nil` if the item is not
+    /// paused, and holds `nil` if its entry is missing.
+    private func dueEntry(of name: QueueItemName) async throws(ZooKeeperError) -> String?? {
         guard let node = try await client.dataIfPresent(at: nodes.paused(name)) else { return nil }
-        guard let due = ItemRecord(node.bytes)?.dueMilliseconds else { return (node, nil) }
-        let entry = nodes.dueEntry(name, at: due)
-        return (node, try await client.exists(entry) == nil ? nil : entry)
+        guard let entry = ItemRecord(node.bytes)?.dueMilliseconds.map({ nodes.dueEntry(name, at: $0) }),
+            try await client.exists(entry) != nil
+        else { return .some(nil) }
+        return entry
     }
 }

@@ -67,6 +67,9 @@ enum QueueWaitPolicy: Sendable {
 }
 
 extension ZooKeeperError {
+    /// Whether the servers have refused a queue's bookkeeping, and would refuse it again.
+    var isRefusal: Bool { [.noAuth, .invalidACL, .quotaExceeded, .badArguments, .nodeExists].contains(code) }
+
     /// This error without the statement that a write may have happened. It is for a queue's own bookkeeping, whose
     /// interruption neither puts nor takes an item.
     var withoutWrite: ZooKeeperError { ZooKeeperError(code, path: path, message: message) }

@@ -81,8 +81,12 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
         try await end { [queue, candidate] () async throws(ZooKeeperError) in
             _ = try await queue.perform(queue.nodes.finishing(candidate))
         } ifClaimIsGone: { [queue, candidate, claimEnded] () async throws(ZooKeeperError) in
-            let item = try await queue.client.exists(queue.nodes.item(candidate.name))
-            if item?.czxid == candidate.created { throw claimEnded }
+            // If the claim was deleted by hand, another consumer may have paused the item since.
+            let places = [queue.nodes.item(candidate.name), queue.nodes.paused(candidate.name)]
+            for case .data(let node) in try await queue.client.read(places.map { .data($0) })
+            where node.stat.czxid == candidate.created || ItemRecord(node.bytes)?.item == candidate.data {
+                throw claimEnded
+            }
         }
     }
 
@@ -131,7 +135,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
                 try await paused.pause(
                     candidate, by: paused.nodes.finishing(candidate), for: pause, deliveries: deliveries,
                     failure: failure)
-            } catch let error where PausedItems.refusals.contains(error.code) {
+            } catch let error where error.isRefusal {
                 let name = candidate.name
                 paused.report(error, "the pause of the item \(name.text) is not stored, and ends with this session")
                 paused.client.locals[KeptClaims.self]

@@ -62,7 +62,7 @@ final class EarlierPauses: QueuePart {
             return true
         } catch {
             if nodes.isLost(item, to: error) { return true }
-            guard error.code == .noNode || PausedItems.refusals.contains(error.code) else { throw error }
+            guard error.code == .noNode || error.isRefusal else { throw error }
             if error.code != .noNode, length > elapsed { report(error, "the pause of the item \(item.name.text) ends") }
             return false
         }

@@ -91,8 +91,14 @@ package struct QueueNodes: Hashable, Sendable {
         "\(due)/\(milliseconds / 1_000_000)/\(milliseconds / 1_000 % 1_000)/\(milliseconds % 1_000)-\(name.text)"
     }
 
-    func item(ofDueEntry entry: String, ordering: QueueOrdering) -> QueueItemName? {
-        QueueItemName(String(entry.drop { $0 != "-" }.dropFirst()), ordering: ordering)
+    /// Returns the item whose entry in the index of due times is at this path.
+    func item(ofDueEntry path: String, ordering: QueueOrdering) -> QueueItemName? {
+        QueueItemName(String(NodeName(ofNodeAt: path).text.drop { $0 != "-" }.dropFirst()), ordering: ordering)
+    }
+
+    /// Returns the operations that delete a paused item's record, and its entry unless that is missing.
+    func removal(ofPaused name: QueueItemName, entry: String?) -> [WriteOperation] {
+        [paused(name), entry].compactMap { $0.map { .delete($0) } }
     }
 
     /// Returns the children of a folder of the index with the times at which they begin, the earliest first.
@@ -106,6 +112,11 @@ package struct QueueNodes: Hashable, Sendable {
                 .map { ($0, name) }
         }.sorted { $0 < $1 }
     }
+}
+
+extension ListingScope {
+    /// The children with the lowest numbers. No claims exist at this suffix, so all children count as free.
+    static func first(_ count: Int) -> ListingScope { .free(count: count, skip: 0, claimsSuffix: "/-") }
 }
 
 extension WallTime {

@@ -1,7 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import ConclaveSystem
-import RecipeLayouts
 import Synchronization
 
 /// Follows a queue's index of due times, and returns the paused items to the line when they are due.
@@ -11,26 +9,18 @@ import Synchronization
 final class DueItems: QueuePart {
     private struct State {
         /// This is no dictionary, so that a simulation removes the watches in the same order in every run.
-        var listings: [WatchedNames] = []
+        var listings: [(folder: String, names: [String], change: Watch)] = []
+        var hasChanged = false
         /// The wall time at which the index has to be read again, even if it has not changed.
         var next: Int64? = 0
         var restsUntil = Instant.start
-        /// The pass over the index that is in progress. Concurrent calls share it.
-        var pass: OneShot<Result<Int, ZooKeeperError>>?
+        var totals = (passes: 0, returned: 0)
         var onChange: (@Sendable () -> Void)?
-    }
-
-    /// What one pass has found.
-    private struct Pass {
-        let now: Int64
-        var listings: [WatchedNames] = []
-        var next: Int64?
-        var returned = 0
-        var rest = Duration.zero
     }
 
     let paused: PausedItems
     private let state = Mutex(State())
+    private let turn = FairMutex()
 
     init(_ paused: PausedItems) { self.paused = paused }
 
@@ -39,125 +29,121 @@ final class DueItems: QueuePart {
 
     /// The time until ``returnToLine()`` has work, or `nil` if it has none until the index changes.
     var timeUntilDue: Duration? {
-        state.withLock { state in
-            guard let next = state.listings.contains(where: \.hasChanged) ? 0 : state.next else { return nil }
-            let runtime = client.runtime
-            return max(runtime.wallTime.wait(until: next), state.restsUntil.duration(since: runtime.now))
-        }
+        let (next, rest) = state.withLock { ($0.hasChanged ? 0 : $0.next, $0.restsUntil) }
+        return next.map { max(client.runtime.wallTime.wait(until: $0), rest.duration(since: client.runtime.now)) }
     }
 
     /// Calls `action` whenever the index changes. It replaces an earlier action.
     func whenChanged(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
-    /// Moves the items that are due back into the line, and returns their number.
+    /// Moves the items that are due back into the line, and returns their number. Concurrent calls share one pass.
     @discardableResult
     func returnToLine() async throws(ZooKeeperError) -> Int {
         guard let wait = timeUntilDue, wait <= .zero else { return 0 }
-        try await awaitConnection()
-        return try await makeAttempt().repeating { () throws(ZooKeeperError) in
-            let new = OneShot<Result<Int, ZooKeeperError>>()
-            let running = state.withLock { state in exchange(&state.pass, with: state.pass ?? new) }
-            // The pass has its own task, so that cancelling one caller does not stop it for the other callers.
-            if running == nil { Task(executorPreference: client.runtime.executor) { new.fire(await self.makePass()) } }
-            // The wait throws only when the task is cancelled.
-            guard let result = try? await (running ?? new).wait() else {
-                throw ZooKeeperError(.cancelled, path: settings.path)
+        let before = state.withLock { $0.totals }
+        try await turn.take(by: .never, path: settings.path)
+        defer { turn.pass() }
+        if state.withLock({ $0.totals.passes }) == before.passes {
+            try await awaitConnection()
+            let next = try await makeAttempt().repeating { () throws(ZooKeeperError) -> Int64? in
+                state.withLock { ($0.next, $0.hasChanged) = (0, false) }
+                do throws(ZooKeeperError) {
+                    return try await visit(nodes.due, from: 0, spans: QueueNodes.dueSpans[...])
+                } catch {
+                    return try retryTime(after: error)
+                }
             }
-            return try result.get()
+            state.withLock { ($0.next, $0.totals.passes) = (next, before.passes + 1) }
         }
+        return state.withLock { $0.totals.returned } - before.returned
     }
 
-    private func makePass() async -> Result<Int, ZooKeeperError> {
-        var pass = Pass(now: client.runtime.wallTime.milliseconds)
-        var interruption: ZooKeeperError?
-        do {
-            try await visit(nodes.due, from: 0, spans: QueueNodes.dueSpans[...], &pass)
-        } catch let error where Cleaner.retries(after: error) || error.isSessionOver {
-            (interruption, pass.next) = (error.withoutWrite, 0)
+    /// Resumes the due items below a folder that begins at the time `start`, and whose children span `spans.first`.
+    /// Returns the time at which the folder needs another visit.
+    private func visit(_ folder: String, from start: Int64, spans: ArraySlice<Int64>) async throws(ZooKeeperError)
+        -> Int64?
+    {
+        let children = QueueNodes.dueChildren(try await names(below: folder), from: start, span: spans.first ?? 1)
+        let now = client.runtime.wallTime.milliseconds
+        let due = children.prefix { $0.time <= now }.map { ($0.time, NodePath.text(of: $0.name, below: folder)) }
+        var next = [children.dropFirst(due.count).first?.time]
+        if let span = spans.first {
+            for (time, path) in due {
+                next.append(try await visit(path, from: time, spans: spans.dropFirst()))
+                // A folder that cannot be deleted has a new child, or is a container that the servers will delete.
+                if time <= now - span, knownNames(below: path) == [] { try? await client.delete(path) }
+            }
+        } else {
+            // Competing clients try different items first, and do not list a crowded second for each millisecond.
+            var random = RuntimeRandom(client.runtime)
+            let (entries, width) = (due.map(\.1).shuffled(using: &random), RecipeLimits.resumedAtOnce.value)
+            for first in stride(from: 0, to: entries.count, by: width) {
+                let errors = await withTaskGroup(of: ZooKeeperError?.self) { group in
+                    for entry in entries[first...].prefix(width) { group.addTask { await self.resume(entry, folder) } }
+                    return await group.reduce(into: [ZooKeeperError?]()) { $0.append($1) }
+                }
+                for case let error? in errors { next.append(try retryTime(after: error)) }
+            }
+            let rest = Duration.milliseconds(children.count > RecipeLimits.readBatch.value ? 100 : 0)
+            state.withLock { $0.restsUntil = max($0.restsUntil, client.runtime.now.advanced(by: rest)) }
+        }
+        return next.compactMap(\.self).min()
+    }
+
+    /// Resumes the item of an entry in `folder`, and returns the error if the item is still paused.
+    private func resume(_ entry: String, _ folder: String) async -> ZooKeeperError? {
+        guard let name = nodes.item(ofDueEntry: entry, ordering: settings.ordering) else { return nil }
+        do throws(ZooKeeperError) {
+            if try await paused.resume(name, entry: entry) {
+                state.withLock { $0.totals.returned += 1 }
+            } else if knownNames(below: folder) != nil {
+                // No other client has removed the entry, so its record was deleted by hand.
+                try await client.deleteIfPresent(entry)
+            }
+            return nil
         } catch {
-            postpone(&pass, after: error)
-        }
-        // The old listings are released outside the lock.
-        _ = state.withLock { [pass] state in
-            (state.next, state.restsUntil, state.pass) = (pass.next, client.runtime.now.advanced(by: pass.rest), nil)
-            return exchange(&state.listings, with: pass.listings)
-        }
-        return interruption.map { .failure($0) } ?? .success(pass.returned)
-    }
-
-    /// Returns the due items below a folder that begins at the time `start`, and whose children span `spans.first`.
-    private func visit(
-        _ folder: String, from start: Int64, spans: ArraySlice<Int64>, _ pass: inout Pass
-    ) async throws(ZooKeeperError) {
-        var known = state.withLock { $0.listings.first { $0.path.isSameNode(as: folder) } }
-        if known?.hasChanged != false {
-            let isRare = known == nil && folder == nodes.due
-            known = try await WatchedNames(below: folder, isRare: isRare, client) { [weak self] in
-                self?.state.withLock { $0.onChange }?()
-            }
-        }
-        guard let listing = known else { return }
-        pass.listings.append(listing)
-        var due: [(name: QueueItemName, time: Int64)] = []
-        for (time, child) in QueueNodes.dueChildren(listing.names, from: start, span: spans.first ?? 1) {
-            guard time <= pass.now else {
-                pass.next = min(pass.next ?? time, time)
-                break
-            }
-            guard let span = spans.first else {
-                due += nodes.item(ofDueEntry: child, ordering: settings.ordering).map { [($0, time)] } ?? []
-                continue
-            }
-            let path = NodePath.text(of: child, below: folder)
-            let place = pass.listings.count
-            try await visit(path, from: time, spans: spans.dropFirst(), &pass)
-            // A folder that cannot be deleted has a new child, or is a container that the servers will delete.
-            if time <= pass.now - span, pass.listings[place].names.isEmpty { try? await client.delete(path) }
-        }
-        guard spans.isEmpty else { return }
-        let batchLimit = RecipeLimits.readBatch.value
-        if listing.names.count > batchLimit {
-            // Competing clients begin at different items, and do not list a crowded second for each of its
-            // milliseconds.
-            let first = Int(client.runtime.random() % UInt64(max(1, due.count)))
-            (due, pass.rest) = (Array(due[first...] + due[..<first]), max(pass.rest, .milliseconds(100)))
-        }
-        var (rest, batch) = (due[...], ReadBatch(count: 16))
-        while !rest.isEmpty {
-            let entries = Array(rest.prefix(batch.count))
-            rest = rest.dropFirst(entries.count)
-            batch.learn(try await resume(entries, of: listing, &pass))
+            return error
         }
     }
 
-    /// Returns the size of the largest record.
-    private func resume(
-        _ entries: [(name: QueueItemName, time: Int64)], of listing: WatchedNames, _ pass: inout Pass
-    ) async throws(ZooKeeperError) -> Int? {
-        var items: [(name: QueueItemName, node: NodeData, entry: String?)] = []
-        for (entry, result) in zip(entries, try await client.read(entries.map { .data(nodes.paused($0.name)) })) {
-            let path = nodes.dueEntry(entry.name, at: entry.time)
-            switch result {
-            case .data(let node) where ItemRecord(node.bytes)?.dueMilliseconds ?? entry.time == entry.time:
-                items.append((entry.name, node, path))
-            case .failed(let error) where error.code != .noNode: postpone(&pass, after: error)
-            // Another client was faster, unless the entry is still there. Then its record was deleted by hand.
-            case .data, .failed, .children: if !listing.hasChanged { try await client.deleteIfPresent(path) }
-            }
-        }
-        guard !items.isEmpty else { return nil }
-        let results = try await paused.resume(items)
-        pass.returned += results.count { $0 == nil }
-        for case (let item, let error?) in zip(items, results) {
-            if error.code.isWorthReconnecting || error.isSessionOver { throw error }
-            let wasOvertaken = error.code == .noNode && [nodes.paused(item.name), item.entry].contains(error.path)
-            if !wasOvertaken { postpone(&pass, after: error) }
-        }
-        return items.map(\.node.bytes.count).max()
-    }
-
-    private func postpone(_ pass: inout Pass, after error: ZooKeeperError) {
+    /// Rethrows an error that interrupts the whole pass. Reports any other, and returns when to try again.
+    private func retryTime(after error: ZooKeeperError) throws(ZooKeeperError) -> Int64 {
+        if Cleaner.retries(after: error) || error.isSessionOver || error.code == .cancelled { throw error.withoutWrite }
         report(error, "a paused item cannot return to the queue yet")
-        (pass.next, pass.rest) = (0, .seconds(1))
+        return client.runtime.wallTime.milliseconds(after: .seconds(1))
+    }
+
+    private func knownNames(below folder: String) -> [String]? {
+        state.withLock { $0.listings.first { $0.folder == folder }?.names }
+    }
+
+    /// Lists and watches a folder, unless its last listing is still current.
+    private func names(below folder: String) async throws(ZooKeeperError) -> [String] {
+        if let known = knownNames(below: folder) { return known }
+        // Most queues have no index, which a single request shows and watches.
+        if folder == nodes.due, case (nil, let creation) = try await client.watchExists(folder) {
+            return keep([], below: folder, until: creation)
+        }
+        do throws(ZooKeeperError) {
+            let (children, change) = try await client.watchChildren(of: folder)
+            return keep(children.names, below: folder, until: change)
+        } catch let error where error.code == .noNode {
+            forget(folder)
+            return []
+        }
+    }
+
+    private func keep(_ names: [String], below folder: String, until change: Watch) -> [String] {
+        state.withLock { $0.listings.append((folder, names, change)) }
+        change.whenSettled { [weak self] in self?.forget(folder) }
+        return names
+    }
+
+    private func forget(_ folder: String) {
+        state.withLock { state in
+            state.listings.removeAll { $0.folder == folder }
+            state.hasChanged = true
+            return state.onChange
+        }?()
     }
 }

@@ -17,17 +17,12 @@ struct QueueBrowser: Sendable {
 
     /// Passes the first `limit` items to `body`. Reads them in batches, so that only one batch is in memory at a time.
     func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
-        // One request lists all three, so that an item that is being paused or resumed is listed exactly once.
-        var listings: [[String]] = []
-        for result in try await client.read([nodes.items, nodes.paused, nodes.claims].map { .children($0) }) {
-            if case .failed(let error) = result, error.code != .noNode { throw error }
-            if case .children(let names) = result { listings.append(names) } else { listings.append([]) }
-        }
-        let inLine = listings[0].compactMap { QueueItemName($0, ordering: ordering) }
-        let paused = listings[1].compactMap { QueueNodes.item(ofPaused: $0, ordering: ordering) }
+        guard limit > 0 else { return }
+        let children = try await children(upTo: limit)
+        let inLine = children.inLine.compactMap { QueueItemName($0, ordering: ordering) }
+        let paused = children.paused.compactMap { QueueNodes.item(ofPaused: $0, ordering: ordering) }
         let all = inLine.map { (name: $0, isPaused: false) } + paused.map { (name: $0, isPaused: true) }
-        var (rest, batch) = (all.sorted { $0.name < $1.name }.prefix(max(0, limit)), ReadBatch(count: 16))
-        let claims = Set(names: listings[2])
+        var (rest, batch) = (all.sorted { $0.name < $1.name }.prefix(limit), ReadBatch(count: 16))
         while !rest.isEmpty {
             let shown = Array(rest.prefix(batch.count))
             rest = rest.dropFirst(shown.count)
@@ -36,7 +31,7 @@ struct QueueBrowser: Sendable {
             let items = zip(shown, found).compactMap { item, node in
                 node.map { (candidate: QueueCandidate(item.name, $0), isPaused: item.isPaused) }
             }
-            let claimed = items.filter { !$1 && claims.contains($0.name.text) }.map(\.candidate.name)
+            let claimed = items.filter { !$1 && $0.version != 0 }.map(\.candidate.name)
             let holders = Dictionary(
                 uniqueKeysWithValues: zip(claimed, try await client.dataOfMany(claimed.map(nodes.claim))))
             for ((item, isPaused), record) in zip(items, try await records(of: items.map(\.candidate))) {
@@ -44,6 +39,33 @@ struct QueueBrowser: Sendable {
                 body(entry(item, isPaused ? ItemRecord(item.data) : record, claim: claim))
             }
         }
+    }
+
+    /// Lists the paused items, and at least the first `limit` items in the line.
+    private func children(upTo limit: Int) async throws(ZooKeeperError) -> (inLine: [String], paused: [String]) {
+        // On a new connection, the first reply tells the client whether its server can list the head of a queue.
+        if ordering == .arrival, !client.confirmsPings, client.awaitsConfirmation {
+            _ = try await client.exists(nodes.items)
+        }
+        if ordering == .arrival, client.confirmsPings {
+            var pipeline = Pipeline(client)
+            let (head, paused) = (
+                pipeline.names(below: nodes.items, .first(limit)), pipeline.names(below: nodes.paused)
+            )
+            await pipeline.send()
+            let names = try await head.valueIfPresent()?.names ?? []
+            // The nodes of another recipe may have taken the places of items.
+            if names.count != limit || names.allSatisfy({ QueueItemName($0, ordering: ordering) != nil }) {
+                return (names, try await paused.valueIfPresent()?.names ?? [])
+            }
+        }
+        // One request lists both, so that an item that is being paused or resumed is listed exactly once.
+        var listings: [[String]] = []
+        for result in try await client.read([nodes.items, nodes.paused].map { .children($0) }) {
+            if case .failed(let error) = result, error.code != .noNode { throw error }
+            if case .children(let names) = result { listings.append(names) } else { listings.append([]) }
+        }
+        return (listings[0], listings[1])
     }
 
     /// Returns the record of each dead letter that has one. The items of an ordinary queue have none.

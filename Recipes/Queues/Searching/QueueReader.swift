@@ -69,7 +69,7 @@ final class QueueReader: QueuePart {
     func skip(_ candidate: QueueCandidate) { state.withLock { $0.window.skip(candidate) } }
 
     /// See ``QueueWindow/prefer(_:)``.
-    func prefer(_ returned: [QueueItemName]) { if !returned.isEmpty { state.withLock { $0.window.prefer(returned) } } }
+    func prefer(_ returned: QueueItemName) { state.withLock { $0.window.prefer(returned) } }
 
     /// Returns up to `count` items to try, from the read-ahead window or from a new search. The result is empty if no
     /// item is free.
@@ -93,7 +93,7 @@ final class QueueReader: QueuePart {
         while true {
             let candidates = state.withLock { $0.window.draw(upTo: count, after: earlier) }
             guard candidates.isEmpty else { return candidates }
-            let (number, hasFound) = try await readAhead(snapshot.take())
+            let (number, hasFound) = try await readAhead(snapshot.take(), after: earlier)
             // A search that began before this call may have missed items put since then, so it does not prove the
             // queue empty.
             guard hasFound || number <= earlier else { return [] }
@@ -103,10 +103,13 @@ final class QueueReader: QueuePart {
 
     /// Starts a search for free items, or joins the search in progress, and waits for its result.
     ///
+    /// - Parameter earlier: see ``QueueWindow/draw(upTo:after:)``.
     /// - Returns: the serial number of the search, and whether it found a free item.
-    private func readAhead(_ snapshot: QueueSnapshot?) async throws(ZooKeeperError) -> (Int, Bool) {
+    private func readAhead(_ snapshot: QueueSnapshot?, after earlier: Int) async throws(ZooKeeperError) -> (Int, Bool) {
         var seen: QueueHead?
-        let (shared, search, isFirst) = state.withLock { state -> (SharedSearch, QueueSearch?, Bool) in
+        let begun = state.withLock { state -> (SharedSearch, QueueSearch?, Bool)? in
+            // Another call's search may have ended just now. A new one would replace its items with later ones.
+            if state.window.hasCandidates(after: earlier) { return nil }
             defer { state.search?.waiters += 1 }
             if let shared = state.search { return (shared, nil, false) }
             if state.incarnation == nil { state.window.reset() }
@@ -119,6 +122,7 @@ final class QueueReader: QueuePart {
             state.search = shared
             return (shared, search, state.incarnation == nil)
         }
+        guard let (shared, search, isFirst) = begun else { return (earlier, true) }
         if let search {
             // The search has its own task, so that cancelling one caller does not stop it for the other callers.
             Task(executorPreference: client.runtime.executor) { [self, seen] in

@@ -59,11 +59,16 @@ package struct QueueWindow: Sendable {
     /// - Parameter searches: how many searches had begun when the caller's take began. A priority queue ignores their
     ///   results, because they may have missed a more urgent item.
     package mutating func draw(upTo count: Int, after searches: Int = -1) -> [QueueCandidate] {
-        guard ordering != .priority || origin > searches else { return [] }
+        guard hasCandidates(after: searches) else { return [] }
         let drawn = Array(candidates.prefix(max(0, count)))
         candidates = candidates.dropFirst(drawn.count)
         for candidate in drawn { inFlight.insert(NodeName(candidate.name.text)) }
         return drawn
+    }
+
+    /// Returns whether ``draw(upTo:after:)`` has an item to offer.
+    func hasCandidates(after searches: Int) -> Bool {
+        !candidates.isEmpty && (ordering != .priority || origin > searches)
     }
 
     /// Starts the next search, and moves the cached names into it.
@@ -103,9 +108,10 @@ package struct QueueWindow: Sendable {
         if search.found.isEmpty { unusable = search.unusable }
     }
 
-    /// Records that this client has returned items from their pauses. They come before the items that were read ahead.
-    package mutating func prefer(_ items: [QueueItemName]) {
-        (names, candidates, returned) = (candidates.map(\.name) + names, [], returned + items)
+    /// Records that this client has returned an item from its pause. It comes before the items that were read ahead.
+    package mutating func prefer(_ item: QueueItemName) {
+        names.insert(contentsOf: exchange(&candidates, with: []).map(\.name), at: 0)
+        returned.append(item)
         // A new listing finds so many items too.
         if returned.count > RecipeLimits.keptNames.value { (names, returned) = ([], []) }
     }

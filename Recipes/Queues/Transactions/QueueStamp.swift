@@ -23,7 +23,7 @@ struct QueueStamp: Sendable {
             do throws(ZooKeeperError) {
                 results = try await client.read([.data(nodes.items), .children(nodes.stamp)])
             } catch {
-                guard PausedItems.refusals.contains(error.code) else { throw error }
+                guard error.isRefusal else { throw error }
                 return try await client.exists(nodes.items).map { QueueStamp(queue: $0, checks: []) }
             }
             if case .failed(let error) = results[0], error.code != .noNode { throw error }
@@ -32,10 +32,11 @@ struct QueueStamp: Sendable {
             let path = NodePath.text(of: own, below: nodes.stamp)
             var names: [String] = []
             if case .children(let listed) = results[1] { names = listed }
-            if version > 0, names == [own] {
-                return QueueStamp(
-                    queue: node.stat, checks: [.check(nodes.items, version: version), .check(path, version: nil)])
+            func stamp(_ queue: Stat) -> QueueStamp {
+                QueueStamp(
+                    queue: queue, checks: [.check(nodes.items, version: queue.version), .check(path, version: nil)])
             }
+            if version > 0, names == [own] { return stamp(node.stat) }
             attempts += 1
             // A check of the version -1 would match any version.
             guard version >= 0, attempts <= RecipeLimits.attempts.value else {
@@ -49,10 +50,13 @@ struct QueueStamp: Sendable {
                 let first: WriteOperation =
                     version == 0 ? .setData(nodes.items, node.data, version: 0) : .check(nodes.items, version: version)
                 let removals = names.map { WriteOperation.delete(NodePath.text(of: $0, below: nodes.stamp)) }
-                try await client.transaction([first] + removals + [.create(path, [], acl: part.settings.acl)])
+                let done = try await client.transaction(
+                    [first] + removals + [.create(path, [], acl: part.settings.acl)])
+                // Unless the reply shows that the node is still the same, the stamp is read again.
+                if case .dataSet(let queue)? = done.first, queue.czxid == node.stat.czxid { return stamp(queue) }
             } catch let error where [.badVersion, .noNode, .nodeExists].contains(error.code) {
                 // Another client has stamped or removed the queue.
-            } catch let error where PausedItems.refusals.contains(error.code) {
+            } catch let error where error.isRefusal {
                 return QueueStamp(queue: node.stat, checks: [])
             }
         }

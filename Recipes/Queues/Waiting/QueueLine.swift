@@ -19,11 +19,13 @@ final class QueueLine {
 
     /// Counts a call among its session's waiters. The call must ``leave()`` in the end.
     ///
-    /// - Parameter note: the data of the call's node.
-    init(at path: String, of queue: some QueuePart, note: String) {
+    /// - Parameters:
+    ///   - note: the data of the call's node.
+    ///   - dueItems: the paused items that the head of the line has to return on time.
+    init(at path: String, of queue: some QueuePart, note: String, dueItems: DueItems? = nil) {
         contenders = Contenders(queue.client, at: path, identity: note, acl: queue.settings.acl)
         (attempt, polls) = (queue.makeAttempt(), queue.client.locals[QueuePolls.self])
-        ticket = polls.join(path, of: queue.nodes, queue.client, wake: attempt.waker)
+        ticket = polls.join(path, of: queue.nodes, queue.client, dueItems: dueItems, wake: attempt.waker)
     }
 
     /// Waits until the call is at the head of the line, or until `search` returns a value. The call keeps its place
@@ -120,8 +122,7 @@ final class QueueLine {
 
     private func headsName() async throws(ZooKeeperError) -> ContenderName? {
         var pipeline = Pipeline(attempt.client)
-        // No claims exist at this suffix, so the first free child is the lowest.
-        let answer = pipeline.names(below: contenders.path, .free(count: 1, skip: 0, claimsSuffix: "/-"))
+        let answer = pipeline.names(below: contenders.path, .first(1))
         await pipeline.send()
         return try await answer.valueIfPresent()?.names.compactMap(ContenderName.init).min()
     }

@@ -3,7 +3,7 @@ import ConclaveCore
 import Synchronization
 
 /// Knows the calls of one session that wait in a ``QueueLine``, and reads the `Stat`s of all their queues once a
-/// second.
+/// second, or twice while a paused item is about to be due.
 final class QueuePolls: SessionLocal {
     /// The `Stat`s of one poll. Each is `nil` if its node is missing or was not read.
     struct Reading: Sendable {
@@ -33,7 +33,7 @@ final class QueuePolls: SessionLocal {
         let isForConsumers: Bool
         /// The claims of a queue without items are not worth reading.
         var hadItems = true
-        var calls: [Int: (wake: @Sendable () -> Void, duty: Duty?)] = [:]
+        var calls: [Int: (wake: @Sendable () -> Void, dueItems: DueItems?, duty: Duty?)] = [:]
         var oldest = 0
         var next = 0
         /// The call that is the head of the line. It watches the queue, so the session need not poll.
@@ -67,7 +67,8 @@ final class QueuePolls: SessionLocal {
     ///
     /// - Parameter wake: is called when the call has a duty.
     func join(
-        _ path: String, of nodes: QueueNodes, _ client: ZooKeeperClient, wake: @escaping @Sendable () -> Void
+        _ path: String, of nodes: QueueNodes, _ client: ZooKeeperClient, dueItems: DueItems?,
+        wake: @escaping @Sendable () -> Void
     ) -> Ticket {
         state.withLock { state in
             let key = NodeName(path)
@@ -75,10 +76,10 @@ final class QueuePolls: SessionLocal {
             var line =
                 state.lines.removeValue(forKey: key)
                 ?? Line(serial: state.lastSerial, nodes: nodes, isForConsumers: path == nodes.takers)
-            line.calls[line.next] = (wake, nil)
+            line.calls[line.next] = (wake, dueItems, nil)
             line.next += 1
             state.lines[key] = line
-            if state.alarm == nil { state.alarm = alarm(for: client, in: state.series) }
+            if state.alarm == nil { state.alarm = alarm(for: client, state) }
             return Ticket(line: key, number: line.next - 1)
         }
     }
@@ -127,13 +128,18 @@ final class QueuePolls: SessionLocal {
 
     // MARK: - Polling
 
-    private func alarm(for client: ZooKeeperClient, in series: Int) -> Alarm {
-        Upkeep.$isRunning.withValue(true) {
-            client.runtime.alarm(at: client.runtime.now.advanced(by: Self.interval)) { [self, weak client] in
+    private func alarm(for client: ZooKeeperClient, _ present: State) -> Alarm {
+        // A retry must begin within a second of its due time, even if the head of its line is dead.
+        let isRetryNear = present.lines.values.contains { line in
+            line.head == nil && line.calls[line.oldest]?.dueItems?.timeUntilDue.map { $0 < Self.interval } == true
+        }
+        let (series, delay) = (present.series, isRetryNear ? Self.interval / 2 : Self.interval)
+        return Upkeep.$isRunning.withValue(true) {
+            client.runtime.alarm(at: client.runtime.now.advanced(by: delay)) { [self, weak client] in
                 guard let client else { return }
                 Task.detached(executorPreference: client.runtime.executor) { [self] in
                     await poll(with: client)
-                    state.withLock { if $0.series == series { $0.alarm = alarm(for: client, in: series) } }
+                    state.withLock { if $0.series == series { $0.alarm = alarm(for: client, $0) } }
                 }
             }
         }

@@ -36,7 +36,7 @@ struct QueueWaiter: QueuePart {
         // The session may be giving back the item of an interrupted claim, which then keeps its place in the order.
         try await client.awaitCleanup(at: nodes.state)
         if let got = try await getNow(nil) { return got }
-        let line = QueueLine(at: nodes.takers, of: self, note: settings.identity)
+        let line = QueueLine(at: nodes.takers, of: self, note: settings.identity, dueItems: dueItems)
         defer { line.leave() }
         var dueTimes: DueTimes?
         while true {
@@ -62,7 +62,7 @@ struct QueueWaiter: QueuePart {
     ) async throws(ZooKeeperError) -> QueueOffer {
         // The head of the line would have returned these items on time if it were alive.
         let returned = try await dueItems.returnToLine()
-        if returned > 0 { return QueueOffer(count: returned, counters: [reading.items?.cversion ?? 0]) }
+        if returned > 0 { return QueueOffer(count: returned, counters: [], isOverdue: true) }
         guard let items = reading.items else { return QueueOffer(count: 0, counters: []) }
         reader.rest(beside: items)
         var count = Int(items.numChildren)

@@ -6,6 +6,8 @@ struct QueueOffer: Equatable, Sendable {
     let count: Int
     /// Counters that change whenever a new search could find something that an earlier one did not.
     let counters: [Int32]
+    /// Whether this client had to do what the head of the line would have done if it were alive.
+    var isOverdue = false
 }
 
 /// Decides from one poll after the other whether a queue's line has stalled, so that a call behind its head must search.
@@ -27,6 +29,7 @@ struct StallDetector: Sendable {
     /// - Parameter departures: how many nodes have ever left the line.
     mutating func polled(departures: Int32, _ offer: QueueOffer) -> Verdict {
         let before = exchange(&self.departures, with: departures)
+        if offer.isOverdue { return .search }
         guard offer.count > 0, offer != fruitless else { return .wait }
         return before == nil || before == departures ? .search : .readHead
     }

@@ -27,7 +27,8 @@ MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "pe
            "recovery.full_leader",
            "production.page",
            "takeovers.stopped_leader", "takeovers.dead_holder", "embedded.checks", "stability.checks",
-           "load.overload", "load.many_readers", "load.new_keys", "load.job_outage", "load.soak")
+           "load.overload", "load.many_readers", "load.new_keys", "load.job_outage", "load.retries",
+           "load.soak")
 
 
 class Check(typing.NamedTuple):

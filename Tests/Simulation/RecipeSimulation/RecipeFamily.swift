@@ -146,9 +146,12 @@ extension Scenario {
         var isRanked: Bool { family == .priorityQueue || family == .delayQueue }
 
         /// The item in a node of a queue.
-        func payload(of life: RecipeHistory.NodeLifetime) -> [UInt8] {
-            isRanked ? CuratorEnvelope.open(life.value)?.first ?? [] : life.value
-        }
+        func payload(of life: RecipeHistory.NodeLifetime) -> [UInt8] { payload(in: life.value) }
+
+        /// Whether the items of this FIFO queue become dead letters after two deliveries.
+        var hasDeadLetters: Bool { limit == 2 }
+
+        func payload(in data: [UInt8]) -> [UInt8] { isRanked ? CuratorEnvelope.open(data)?.first ?? [] : data }
 
         /// How many revisions of a value are kept.
         var historyLimit: Int { limit + 1 }

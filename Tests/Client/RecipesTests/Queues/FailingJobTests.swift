@@ -119,19 +119,64 @@ struct FailingJobTests {
         }
     }
 
-    @Test("A retry is on time although the consumer at the head of the line is dead", arguments: QueueKind.allCases)
-    func deadHead(_ kind: QueueKind) async throws {
+    @Test(
+        "A retry begins within a second although the consumer at the head of the line is dead",
+        arguments: QueueKind.allCases, [1_000, 5_010, 5_500, 5_990])
+    func deadHead(_ kind: QueueKind, milliseconds: Int) async throws {
         try await Live.run { live in
             let (first, second, path) = (try await live.connect(), try await live.connect(), live.path + "/jobs")
             try await kind.put(["a"], at: path, with: first)
             let delivery = try await kind.receive(at: path, with: first)
+            if kind == .delay {
+                // The polls of such a long queue do not show which items are due.
+                let later = Array(repeating: "later", count: RecipeLimits.polledNames.value + 1)
+                try await DelayQueue<String>(first, at: path).put(contentsOf: later, after: .seconds(3_600))
+            }
             // This place in the line belongs to a client that does nothing, like one whose session has yet to expire.
             let head = try await DistributedLock(first, at: QueueNodes(items: path).takers).acquire()
-            let start = TestClock.now
-            try await delivery.giveBack(after: .milliseconds(5_500))
+            let (start, pause) = (TestClock.now, Duration.milliseconds(milliseconds))
+            try await delivery.giveBack(after: pause)
             _ = try await kind.receive(at: path, with: second)
-            #expect((.milliseconds(5_500) ... .milliseconds(6_500)).contains(TestClock.now - start))
+            #expect((pause...pause + .seconds(1)).contains(TestClock.now - start))
             await head.release()
+        }
+    }
+
+    @Test("All items that are due return in one pass, at the limit of a round and past it", arguments: [0, 1])
+    func rounds(excess: Int) async throws {
+        try await Live.run { live in
+            let (client, path) = (try await live.connect(), live.path + "/jobs")
+            let (queue, count) = (DistributedQueue<String>(client, at: path), RecipeLimits.resumedAtOnce.value + excess)
+            try await queue.put(contentsOf: (0..<count).map(String.init))
+            let due = (client.runtime.wallTime.milliseconds / 1_000 + 30) * 1_000
+            for _ in 0..<count {
+                try await queue.receive().giveBack(after: .milliseconds(due - client.runtime.wallTime.milliseconds))
+            }
+            try await client.runtime.sleep(for: .seconds(31))
+            #expect(try await queue.tryTake() == "0")
+            #expect(try await pausedCount(at: path, with: client) == 0)
+        }
+    }
+
+    @Test("A list of a FIFO queue's first items has the paused and running ones, and does not read all names")
+    func shortList() async throws {
+        try await Live.run { live in
+            let (other, path) = (try await live.connect(), live.path + "/jobs")
+            let queue = DistributedQueue<String>(other, at: path, identity: "ann")
+            try await queue.put(contentsOf: (0..<1_000).map(String.init))
+            try await queue.receive().giveBack(after: .seconds(3_600))
+            let running = try await queue.receive()
+            let (client, relay) = try await live.connectCounted()
+            defer { relay.stop() }
+            let entries = try await DistributedQueue<String>(client, at: path).list(limit: 3)
+            #expect(entries.map(\.bytes) == ["0", "1", "2"].map { Array($0.utf8) })
+            #expect(entries.map { $0.retryMilliseconds != nil } == [true, false, false])
+            #expect(entries.map(\.consumer) == [nil, "ann", nil])
+            #expect(relay.answerBytes < 2_000)
+            // These nodes have the lowest numbers, but are no items.
+            for number in 0..<3 { try await other.create(path + "/lock-000000000\(number)", []) }
+            #expect(try await queue.list(limit: 3).map(\.name) == entries.map(\.name))
+            try await running.finish()
         }
     }
 

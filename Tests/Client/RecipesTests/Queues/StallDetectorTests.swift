@@ -8,6 +8,13 @@ struct StallDetectorTests {
     private let none = QueueOffer(count: 0, counters: [0])
     private let work = QueueOffer(count: 1, counters: [1])
 
+    @Test("A client that had to return a paused item searches at once, even if calls have left the line")
+    func overdue() {
+        var detector = StallDetector()
+        #expect(detector.polled(departures: 0, none) == .wait)
+        #expect(detector.polled(departures: 1, QueueOffer(count: 1, counters: [], isOverdue: true)) == .search)
+    }
+
     @Test("A poll leads to a search only if it shows work and nobody has left the line")
     func verdicts() {
         var detector = StallDetector()

@@ -17,7 +17,7 @@ struct QueueBounds: RecipeJudge {
             for (life, payload) in run.items(at: place)
             where latest[payload].map({ $0.deleted == life.created }) ?? true {
                 latest[payload] = life
-                items.append(life)
+                if RecipeHistory.parent(of: life.path) != QueueNodes(items: place.path).dead { items.append(life) }
             }
             for item in items {
                 let there = items.count { $0.isThere(at: item.created) }

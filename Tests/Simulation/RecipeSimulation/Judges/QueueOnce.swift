@@ -7,9 +7,9 @@ import Recipes
 ///
 /// Each item has a unique payload, by which it is recognised. An item may vanish without reaching a taker only if the
 /// taking session expired, or if the session's close reported the loss. An item that was taken for a caller who had
-/// already left is put back as a new node. A paused item is in exactly one place too, and has an entry in the index of
-/// due times. An item may be delivered again after its work is done, but not after `finish()` has returned. Source:
-/// documentation of `DistributedQueue`.
+/// already left is put back as a new node. A paused or dead item is in exactly one place too, and a paused one has an
+/// entry in the index of due times. An item may be delivered again after its work is done, but not after `finish()` has
+/// returned. Source: documentation of `DistributedQueue`.
 struct QueueOnce: RecipeJudge {
     static let name = "queue: an item is put once and taken once"
 
@@ -56,7 +56,19 @@ struct QueueOnce: RecipeJudge {
             }
         }
         return lives.values.flatMap(\.self).map(\.path).min().map { "\($0) was put by nobody" }
-            ?? claims(run, nodes) ?? pauses(run, nodes)
+            ?? claims(run, nodes) ?? pauses(run, nodes) ?? failures(run, nodes)
+    }
+
+    /// Checks that the record of a dead letter names the item from which that letter was made.
+    private static func failures(_ run: RecipeRun, _ nodes: QueueNodes) -> String? {
+        for life in run.history.lives(below: nodes.failures) {
+            let letter = RecipeHistory.name(of: life.path).dropLast(ItemRecord.failureSuffix.count)
+            guard let made = run.history.lives(of: "\(nodes.dead)/\(letter)").first?.created,
+                let name = ItemRecord(life.value)?.name,
+                run.history.lives(of: "\(nodes.items)/\(name)").contains(where: { $0.deleted == made })
+            else { return "\(life.path) does not name the item of its dead letter" }
+        }
+        return nil
     }
 
     /// Checks that consumers can find every paused item, and that no item has a claim while it is paused.
@@ -96,13 +108,14 @@ struct QueueOnce: RecipeJudge {
 }
 
 extension RecipeRun {
-    /// Returns the nodes that have held the items of a queue, in the line or during a pause, in the order of their
-    /// creation.
+    /// Returns the nodes that have held the items of a queue, in the line, during a pause or as dead letters, in the
+    /// order of their creation.
     func items(at place: Scenario.Place) -> [(life: RecipeHistory.NodeLifetime, payload: [UInt8])] {
         let inLine = history.lives(below: place.path).map { (life: $0, payload: place.payload(of: $0)) }
         let paused = history.lives(below: QueueNodes(items: place.path).paused).map {
-            (life: $0, payload: ItemRecord($0.value)?.item ?? [])
+            (life: $0, payload: place.payload(in: ItemRecord($0.value)?.item ?? []))
         }
-        return (inLine + paused).sorted { $0.life.created < $1.life.created }
+        let dead = history.lives(below: QueueNodes(items: place.path).dead).map { (life: $0, payload: $0.value) }
+        return (inLine + paused + dead).sorted { $0.life.created < $1.life.created }
     }
 }

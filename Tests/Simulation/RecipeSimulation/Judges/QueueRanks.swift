@@ -1,7 +1,8 @@
 import ConclaveCore
+import Recipes
 
 /// A take never skips a more urgent item that was in the queue before the take began, and never returns an item before
-/// its due time.
+/// its due time. That also holds for an item that has returned from a pause, but not while a consumer has claimed it.
 ///
 /// Source: documentation of `PriorityQueue` and `DelayQueue`.
 struct QueueRanks: RecipeJudge {
@@ -19,9 +20,15 @@ struct QueueRanks: RecipeJudge {
                     guard take.wallMilliseconds < rank else { continue }
                     return "\(own.path) was taken \(rank - take.wallMilliseconds) ms early"
                 }
+                func wasClaimed(_ item: RecipeHistory.NodeLifetime) -> Bool {
+                    let claim = QueueNodes(items: place.path).claims + "/" + RecipeHistory.name(of: item.path)
+                    return run.history.lives(of: claim).contains {
+                        $0.created <= taken && $0.deleted.map { $0 > take.from } ?? true
+                    }
+                }
                 let passed = items.first {
                     $0.life.created <= take.from && $0.life.isThere(at: taken)
-                        && RankedQueueWorkload.rank(of: $0.payload) < rank
+                        && RankedQueueWorkload.rank(of: $0.payload) < rank && !wasClaimed($0.life)
                 }
                 if let passed { return "\(own.path) was taken at \(taken) before \(passed.life.path)" }
             }

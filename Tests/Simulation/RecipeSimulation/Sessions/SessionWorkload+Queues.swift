@@ -22,6 +22,8 @@ extension SessionWorkload {
                 }
             }
             if let items, !items.isEmpty { program.journal.takes.append(.init(path: place.path, payloads: items)) }
+        } else if dice < 78, place.hasDeadLetters {
+            _ = await judged { try await queue.retryDeadLetters(limit: 2) }
         } else {
             await consume(place, queue, isTry: isTry)
         }
@@ -29,7 +31,8 @@ extension SessionWorkload {
 
     func queue(at place: Scenario.Place) -> DistributedQueue<[UInt8]> {
         let limit = program.planted == .ignoresRoom ? nil : place.capacity
-        let make = { DistributedQueue<[UInt8]>(sessions, at: place.path, limit: limit, deliveries: nil) }
+        let deliveries = place.hasDeadLetters ? 2 : nil
+        let make = { DistributedQueue<[UInt8]>(sessions, at: place.path, limit: limit, deliveries: deliveries) }
         // Some runs near the end of the sequence numbers use a new object each time, which must discover the end by
         // itself.
         let isKept = scenario.situation != nil && (scenario.situation != .aged || place.limit > 2)
@@ -71,20 +74,33 @@ extension SessionWorkload {
                 // Once `finish()` has returned, the item is gone as if it had been taken.
                 program.journal.takes.append(.init(path: place.path, payloads: [delivery.item]))
             case 7: _ = await judged { try await delivery.giveBack() }
-            case 8:
-                // A long pause can outlast its session, so that another client has to end it.
-                let pause = Duration.milliseconds(program.chance { $0.magnitude(1...300) })
-                let hasFailed = program.chance { $0.chance(perMille: 500) }
-                _ = await judged {
-                    hasFailed
-                        ? try await delivery.fail(
-                            pausing: RetryPauses(first: pause, longest: pause), because: "by chance")
-                        : try await delivery.giveBack(after: pause)
-                }
+            case 8: await pause(delivery, at: place)
             // Drop the delivery, as a program would that forgets about it.
             default: break
             }
         }
+    }
+
+    /// Fails or postpones a delivery, as this release or 0.4.0 does. Sometimes an operator ends the pause.
+    func pause(_ delivery: QueueDelivery<[UInt8]>, at place: Scenario.Place) async {
+        // A long pause can outlast its session, so that another client has to end it.
+        let milliseconds = program.chance { $0.magnitude(1...300) }
+        let (pause, dice) = (Duration.milliseconds(milliseconds), program.chance { $0.below(10) })
+        switch dice {
+        case 0..<4:
+            _ = await judged {
+                try await delivery.fail(pausing: RetryPauses(first: pause, longest: pause), because: "by chance")
+            }
+        case 4..<8: _ = await judged { try await delivery.giveBack(after: pause) }
+        default:
+            // If a fault keeps the record from being stored, the item is given back without a pause.
+            let folder = QueueNodes(items: place.path).earlierPauses
+            _ = try? await client.create(folder, [], mode: .container)
+            _ = try? await client.create("\(folder)/\(delivery.name)-ms", Array("\(milliseconds)".utf8))
+            _ = await judged { try await delivery.giveBack() }
+        }
+        // The operator's call may fail at any step, and must leave the item in one place then too.
+        if dice % 4 == 0 { _ = try? await QueueOperator(client, at: place.path).endPause(of: delivery.name) }
     }
 
     /// At the end of the run, puts items for the clients that are waiting for one.

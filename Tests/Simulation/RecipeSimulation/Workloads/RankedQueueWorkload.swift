@@ -25,7 +25,8 @@ struct RankedQueueWorkload: Sendable {
 
     func run() async {
         guard program.chance({ $0.chance(perMille: 550) }) else {
-            return await program.withHelperAtEnd({ await put(rank: 0) }) { await take() }
+            let pauses = program.chance { $0.chance(perMille: 300) }
+            return await program.withHelperAtEnd({ await put(rank: 0) }) { pauses ? await pause() : await take() }
         }
         let now = program.process.wallTime.milliseconds
         await put(rank: program.chance { place.family == .delayQueue ? now + $0.below(600) : $0.between(-3...3) })
@@ -48,6 +49,16 @@ struct RankedQueueWorkload: Sendable {
             }
         }
         program.journal.puts[number].isPut = isPut != nil
+    }
+
+    /// Claims an item and pauses it, so that takes also meet items that have returned to the line.
+    private func pause() async {
+        let delivery = await play.withRandomInterruption { _ -> QueueDelivery<[UInt8]>? in
+            place.family == .delayQueue
+                ? try await DelayQueue(play.sessions, at: place.path, deliveries: nil).tryReceive()
+                : try await PriorityQueue(play.sessions, at: place.path, deliveries: nil).tryReceive()
+        }
+        if let delivery, let delivery { await play.pause(delivery, at: place) }
     }
 
     private func take() async {

@@ -49,25 +49,27 @@ struct ToolQueue: Sendable {
         self = form.queue(settings)
         guard followsItems else { return }
         let current = CurrentQueue(form, self)
-        @Sendable func accepts(_ delivery: QueueDelivery<[UInt8]>) async throws -> Bool {
+        @Sendable func accepts(_ delivery: QueueDelivery<[UInt8]>, claimedAs used: QueueForm) async throws -> Bool {
             let found = QueueForm.of(items: [delivery.name]).form
-            guard found.strictness > current.value.withLock({ $0.form.strictness }) else { return true }
+            guard found.strictness > used.strictness else { return true }
             let queue = found.queue(settings)
-            current.value.withLock { $0 = (found, queue) }
+            current.value.withLock { if found.strictness > $0.form.strictness { $0 = (found, queue) } }
             try await delivery.putBack()
             return false
         }
         receive = { timeout in
             while true {
-                let delivery = try await current.value.withLock { $0.queue }.receive(timeout)
-                if try await accepts(delivery) { return delivery }
+                let (used, queue) = current.value.withLock { $0 }
+                let delivery = try await queue.receive(timeout)
+                if try await accepts(delivery, claimedAs: used) { return delivery }
             }
         }
         tryReceive = {
-            while let delivery = try await current.value.withLock({ $0.queue }).tryReceive() {
-                if try await accepts(delivery) { return delivery }
+            while true {
+                let (used, queue) = current.value.withLock { $0 }
+                guard let delivery = try await queue.tryReceive() else { return nil }
+                if try await accepts(delivery, claimedAs: used) { return delivery }
             }
-            return nil
         }
     }
 
@@ -154,6 +156,14 @@ enum QueueForm: Equatable {
     }
 
     var isDelayed: Bool { strictness == 2 }
+
+    var ordering: QueueOrdering {
+        switch self {
+        case .fifo: .arrival
+        case .priority: .priority
+        case .delay: .due
+        }
+    }
 
     /// Orders the forms, so that a consumer of a later form treats the items of an earlier one correctly.
     fileprivate var strictness: Int {

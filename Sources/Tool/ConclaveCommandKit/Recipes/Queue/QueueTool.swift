@@ -144,10 +144,8 @@ package enum QueueTool: ToolCommand {
             case "take":
                 let taker = QueueTaker(
                     form, settings, followsItems: chosen == nil, wait: wait, console: context.console)
-                for _ in 0..<(count ?? 1) {
-                    try await taker.take(isLine: count != nil || arguments.has(json)) { item in
-                        arguments.has(json) ? Array(JSON.object([member(item)]).text.utf8) : item
-                    }
+                try await taker.take(count ?? 1, isLine: count != nil || arguments.has(json)) { item in
+                    arguments.has(json) ? Array(JSON.object([member(item)]).text.utf8) : item
                 }
                 return ExitCode.success
             case "list":

@@ -62,6 +62,32 @@ struct QueueToolTests {
         }
     }
 
+    @Test(
+        "`queue take --count` prints several batches in order, and leaves the other items untried",
+        arguments: [[], ["--priority", "3"], ["--delay", "1ms"]])
+    func batches(options: [String]) async throws {
+        try await withServer { server in
+            let (tool, count) = (ToolFixture(server: server.connectString), RecipeLimits.readAhead.value + 2)
+            let items = (0..<count + 5).map(String.init)
+            #expect(await tool.run(["queue", "put", "/q"] + options + items).status == 0)
+            let taken = await tool.run("queue", "take", "/q", "--count", "\(count)")
+            #expect(taken == .init(status: 0, output: items.prefix(count).map { $0 + "\n" }.joined(), errors: ""))
+            #expect(await tool.run("queue", "size", "/q").output == "5\n")
+            #expect(await !tool.run("queue", "list", "/q").output.contains("tried"))
+        }
+    }
+
+    @Test("`queue retry` with the name of a waiting item does not retry a dead letter that has the same number")
+    func retryOfWaitingItem() async throws {
+        try await withServer { server in
+            let tool = ToolFixture(server: server.connectString)
+            for path in ["/q", "/q-dead"] { #expect(await tool.run("queue", "put", path, "item").status == 0) }
+            #expect(await tool.run("queue", "retry", "/q", "qn-0000000000").status != 0)
+            #expect(await tool.run("queue", "size", "/q-dead").output == "1\n")
+            #expect(await tool.run("queue", "retry", "/q-dead", "qn-0000000000").output == "1\n")
+        }
+    }
+
     @Test("A taker that has begun at an empty queue does not run a delayed item early")
     func formOfLaterItems() async throws {
         try await withServer { server in

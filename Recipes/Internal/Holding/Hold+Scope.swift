@@ -41,14 +41,17 @@ extension Hold {
             lose(.sessionOver)
             return .failure(CancellationError())
         }
-        let result = await Scope.run {
+        if !isNested {
+            // The signal may fire under a lock of the user's, so the cancellation handlers run in a task of their own.
+            scopes.interruption.observe { [bodies = scopes.bodies, executor = client.runtime.executor] in
+                Task.detached(executorPreference: executor) { bodies.cancel() }
+            }
+        }
+        let result = await scopes.bodies.run {
             try await reportingOverrun {
                 guard let ticket else { return try await body() }
                 return try await ticket.run(body)
             }
-        } until: { () async throws(CancellationError) in
-            try await scopes.interruption.wait()
-            return true
         }
         // A body that was cancelled by the closing client may be incomplete. Report that as a loss, unless the caller
         // was cancelled too.

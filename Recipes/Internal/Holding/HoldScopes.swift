@@ -12,6 +12,7 @@ final class HoldScopes: Sendable {
 
     /// Fired when the bodies are to be cancelled: the hold is lost, or its client is being closed.
     let interruption = OneShot<Void>()
+    let bodies = RunningBodies()
     private let state = Mutex(State())
 
     /// Whether the hold is used by a scope such as `withLock`, rather than only through a grant from `acquire`.

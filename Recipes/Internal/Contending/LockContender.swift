@@ -46,7 +46,7 @@ class LockContender {
     private let delay: Duration?
     private let report: PositionReport?
     private let watcher: PredecessorWatcher
-    /// Whether no node at all precedes this contender's node. A reader can hold without being the lowest.
+    /// Whether every earlier contender has finished. A reader can hold without being the lowest.
     private var isLowest = false
     private var foreignNodes = ForeignNodes()
     /// The lock delays of lost holds that the last listing showed.

@@ -127,7 +127,8 @@ final class PredecessorWatcher {
         let (other, connection) = (NodePath.text(of: predecessor.text, below: parent), client.connectionNumber)
         var pipeline = Pipeline(client)
         let receiptRequest = shortcuts?.receipts?.watch(predecessor, at: other, in: &pipeline)
-        let request = pipeline.watchExists(other)
+        let request = pipeline.watchExists(
+            other, isEarly: receiptRequest != nil && shortcuts?.receipts?.isEarly == true)
         guard try await watchOwnNode(path, after: pipeline) else { return false }
         let (receipt, (stat, change)) = (try await receiptRequest?.value(), try await request.value())
         // One request both checks that the predecessor exists and sets the watch, so its deletion cannot be missed.

@@ -311,7 +311,7 @@ package final class Hold: Sendable {
         guard let notifier, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
         // A receipt would let the next candidate skip the listing, which tells it to raise its term.
         guard !replacement.mayRecreateNode else { return nil }
-        // If a guarded write or a sequencer depends on the node, the next local waiter must wait for the reply to the
+        // If a guarded write or a sequencer depends on the node, the next waiter must wait for the commit of the
         // delete. Otherwise the old holder's write could pass its check after the next hold has begun.
         return await notifier.send(
             marker: marker, isLate: client.runtime.now.duration(since: start) >= Self.unwatchedTime,

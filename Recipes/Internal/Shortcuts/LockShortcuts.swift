@@ -5,7 +5,7 @@ import ConclaveCore
 ///
 /// | Shortcut | Saves |
 /// |---|---|
-/// | ``Receipts`` | the listing after the predecessor's release |
+/// | ``Receipts`` | the listing after the predecessor's release, and the wait for its commit |
 /// | ``LocalLine`` | listings and notifications between the tasks of one session |
 /// | ``ShortListing`` | reading all of a long queue in order to join it |
 /// | ``ReaderListing`` | reading the other readers in order to join them |
@@ -18,6 +18,7 @@ struct LockShortcuts {
     private let role: LocalLine.Role?
     /// Whether the calling task may already hold this lock. Only a full listing can reveal that deadlock.
     private let mayDeadlock: Bool
+    private let handsOverEarly: Bool
     let receipts: Receipts?
     private(set) var waiter: LocalWaiter?
     private var shortListing: ShortListing?
@@ -32,7 +33,10 @@ struct LockShortcuts {
         mayDeadlock = TaskHolds.mayHoldLock(at: parent, of: attempt.client)
         // Positions come from full listings, and a non-blocking attempt decides on its first listing.
         let needsFullListing = reportsPosition || attempt.isTry || attempt.isImmediate
-        receipts = reportsPosition ? nil : Receipts(client: attempt.client)
+        // A new leader's first look at the election, and a reader's upgrade, must not find the predecessor's node.
+        handsOverEarly = kind != .latch
+        let isEarly = handsOverEarly && isShared == kind.isShared
+        receipts = reportsPosition ? nil : Receipts(client: attempt.client, isEarly: isEarly)
         // Candidates of an election can change places, which the local line cannot follow.
         role = needsFullListing || kind == .latch ? nil : .init(isShared: isShared, hasSharedName: kind.isShared)
         shortListing = needsFullListing || isShared || mayDeadlock ? nil : ShortListing()
@@ -123,6 +127,8 @@ struct LockShortcuts {
     func granted(_ path: String, isFirst: Bool) -> ReleaseNotifier {
         let isFirst = isFirst && readerListing?.isPartial != true
         waiter?.granted(isFirst: isFirst)
-        return .init(path: path, acl: attempt.acl, waiter: waiter, isFirst: isFirst, isContended: hasSeenContention)
+        return ReleaseNotifier(
+            path: path, acl: attempt.acl, waiter: waiter, isFirst: isFirst, isContended: hasSeenContention,
+            handsOverEarly: handsOverEarly)
     }
 }

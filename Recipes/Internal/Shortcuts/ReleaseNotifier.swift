@@ -10,28 +10,32 @@ struct ReleaseNotifier: Sendable {
     let path: String
     let acl: [ACL]
     let waiter: LocalWaiter?
-    /// Whether no node precedes the holder's, and the holder's fencing token is lower than those of all waiters.
+    /// Whether every earlier contender has finished, and the holder's fencing token is lower than those of all waiters.
     let isFirst: Bool
     /// Whether the holder saw other contenders while it acquired the lock.
     let isContended: Bool
+    /// Whether the recipe allows the servers to announce the release before it is committed.
+    let handsOverEarly: Bool
 
     /// Returns the operations of a receipt, or none if the holder is not first or no waiter is likely to need one.
     ///
     /// - Parameter isLate: whether the hold has lasted long enough for unseen contenders to have joined the queue.
-    func receipt(isLate: Bool) -> [WriteOperation] {
+    func receipt(isLate: Bool, data: [UInt8] = []) -> [WriteOperation] {
         guard isContended || isLate, waiter?.owesReceipt ?? isFirst else { return [] }
-        return Receipts.operations(for: path, acl: acl)
+        return Receipts.operations(for: path, data: data, acl: acl)
     }
 
     /// Sends the delete. The caller must report its outcome to ``waiter``.
     ///
     /// - Parameters:
     ///   - marker: the path of the lock delay's marker, which is deleted in the same transaction.
-    ///   - mayPassEarly: whether the next waiter of this session may hold before the servers have confirmed the delete.
+    ///   - mayPassEarly: whether the next waiter may hold before the servers have confirmed the delete.
     func send(
         marker: String?, isLate: Bool, mayPassEarly: Bool, with client: ZooKeeperClient
     ) async -> Pending<[OperationResult]> {
-        let receipt = receipt(isLate: isLate)
+        // An announcement makes the leader renew its lease, which a lock without contention should not cost.
+        let isEarly = handsOverEarly && isContended && mayPassEarly && marker == nil
+        let receipt = receipt(isLate: isLate, data: isEarly ? client.earlyReceiptData : [])
         let operations = receipt + [.delete(path)] + (marker.map { [.delete($0)] } ?? [])
         var pipeline = Pipeline(client)
         let answer = operations.count == 1 ? pipeline.delete(path) : pipeline.transaction(operations)

@@ -601,8 +601,8 @@ package struct SessionMachine: Sendable {
     private mutating func lost(_ reason: String, byServer: Bool = false, now: Instant) {
         guard case .established(let since) = phase else { return }
         // Retry the same server first if it confirms pings, which identifies a Conclave server. Such a server closes
-        // its busy connections when it loses its leader, and lets clients wait for the next leader. Another server in the
-        // list may be the failed leader, and may hang.
+        // its busy connections when it loses its leader, and lets clients wait for the next leader. Another server in
+        // the list may be the failed leader, and may hang.
         servers.lost(afterMilliseconds: now.milliseconds(since: since), mayReturn: byServer && hold.isConfirming)
         keepAlive.beginSearch(now: now)
         clearConnection()
@@ -861,8 +861,9 @@ package struct SessionMachine: Sendable {
         // Leave `lastZxidAnswered` unchanged, because other events of the same transaction may still be in flight.
         lastZxidSeen = max(lastZxidSeen, header.zxid)
         // Ignore the remaining event types, which client libraries use only internally.
-        guard let kind = WatchEvent.Kind(rawValue: event.type) else { return }
-        let watchers = watches.fired(kind, at: event.path)
+        guard let kind = WatchEvent.Kind(rawValue: event.type & ~EarlyRelease.eventFlag) else { return }
+        let isEarly = event.type & EarlyRelease.eventFlag != 0
+        let watchers = isEarly ? watches.announced(at: event.path) : watches.fired(kind, at: event.path)
         guard !watchers.isEmpty else { return }
         let zxid = header.zxid > .zero ? header.zxid : nil
         let seen = WatchEvent(kind, path: chroot.visible(event.path).text, zxid: zxid)

@@ -10,6 +10,9 @@ package struct ReplicaOutput: Sendable {
     package var clients: [ServerAction] = []
     /// Connections with new replies or events; see ``ReplicaMachine/flush(_:_:)``.
     package var flushable: [ConnectionID] = []
+    /// The first of those connections to which a lock's release has been announced. That lock is idle until the
+    /// announcement arrives, so the driver sends it ahead of everything else.
+    package var urgent: ConnectionID?
     /// New entries for the audit log.
     package var audit: [AuditEntry] = []
 
@@ -25,6 +28,7 @@ package struct ReplicaOutput: Sendable {
         if !clients.isEmpty { clients.removeAll(keepingCapacity: true) }
         if !flushable.isEmpty { flushable.removeAll(keepingCapacity: true) }
         if !audit.isEmpty { audit = [] }
+        urgent = nil
     }
 }
 

@@ -12,7 +12,8 @@ import ConclaveWire
 /// ```
 ///
 /// ``ReplicaMachine`` takes the proposals, and decides what is committed and which ``role`` the server has. Nothing is
-/// applied, answered or shown to a reader before it is committed.
+/// applied, answered or shown to a reader before it is committed. The only exception is the ``ReleaseAnnouncer``'s
+/// events.
 package struct ServerMachine: Sendable {
     private(set) var connections: ConnectionTable
     var handshake: Handshake
@@ -29,7 +30,8 @@ package struct ServerMachine: Sendable {
     /// On a standalone server, the committed zxid that could not be reached within the turn's budget. The next turn
     /// applies the rest.
     private var unapplied: Zxid?
-    private var hasNewSyncs = false
+    /// Whether a request has needed the leader's lease since ``leads(through:at:)`` was last called.
+    private var wantsLease = false
     private var hasWrongDigest = false
 
     /// Takes over a tree that recovery has built, and serves as a standalone server.
@@ -209,6 +211,7 @@ package struct ServerMachine: Sendable {
             connections.keepSessions(unanswered: forwarder.unansweredPings)
         }
         pipeline.dropUnlogged()
+        reader.announcer.removeAll()
         pipeline.leadsThrough = .distantFuture
         forwarder = RequestForwarder()
         sessions.become(.none, now: now, &pipeline)
@@ -253,7 +256,26 @@ package struct ServerMachine: Sendable {
 
     @inline(__always)
     mutating func nextProposal(if admits: (_ bytes: Int) -> Bool = { _ in true }) -> Proposal? {
-        pipeline.nextProposal(if: admits)
+        guard let proposal = pipeline.nextProposal(if: admits) else { return nil }
+        if proposal.operation == .multi { announce(proposal) }
+        return proposal
+    }
+
+    /// An observer learns only of committed transactions, and a server without a role has nobody to tell.
+    private mutating func announce(_ proposal: Proposal) {
+        if role.isPreparing || role == .follower { reader.announcer.proposed(proposal, &connections) }
+    }
+
+    /// Returns the body of a multi with a barrier in it, if the multi is an ``EarlyRelease`` that can have one.
+    ///
+    /// Within its lease, a leader has applied every committed transaction. Outside it, a successor may have committed
+    /// more, so the release waits for its commit.
+    private mutating func withBarrier(_ multi: ByteReader, of session: SessionID) -> [UInt8]? {
+        guard let range = EarlyRelease.receiptDataRange(in: multi) else { return nil }
+        wantsLease = true
+        guard now <= pipeline.leadsThrough else { return nil }
+        let barrier = pipeline.lastWriteInFlight(of: session) ?? pipeline.tree.lastProcessed
+        return EarlyRelease.setting(barrier, at: range, in: multi)
     }
 
     mutating func dropInFlight(after zxid: Zxid) { pipeline.drop(after: zxid) }
@@ -269,13 +291,13 @@ package struct ServerMachine: Sendable {
     }
 
     /// Sets the end of the leader's lease, and answers the syncs that arrived before it.
-    /// - Returns: the current time if new syncs have arrived since the last call; otherwise `nil`.
+    /// - Returns: the current time if a sync or an early release has arrived since the last call; otherwise `nil`.
     @discardableResult
     mutating func leads(through end: Instant, at moment: Moment) -> Instant? {
         if role == .leader, exchange(&pipeline.leadsThrough, with: end) != end {
             committed(through: tree.lastProcessed, at: moment)
         }
-        return exchange(&hasNewSyncs, with: false) ? now : nil
+        return exchange(&wantsLease, with: false) ? now : nil
     }
 
     /// Turns a learner's forwarded write into a transaction, even if it is refused. The learner recognises the result
@@ -292,9 +314,17 @@ package struct ServerMachine: Sendable {
             pipeline.closeSession(session, cxid: cxid)
         } else if let code = sessions.refusal(of: request, from: place, pipeline) {
             pipeline.refuse(code, session: session, cxid: cxid)
-        } else if let size = pipeline.propose(request, identities) {
-            filter.logOversize(size, of: "session \(session)", &connections)
+        } else if request.operation == .multi, let body = withBarrier(request.body.reader, of: session) {
+            propose(ForwardedRequest(session: session, cxid: cxid, operation: .multi, body: body), identities)
+        } else {
+            propose(request, identities)
         }
+    }
+
+    @inline(__always)
+    private mutating func propose(_ request: ForwardedRequest, _ identities: [Identity]) {
+        guard let size = pipeline.propose(request, identities) else { return }
+        filter.logOversize(size, of: "session \(request.session)", &connections)
     }
 
     /// See ``SessionTracker/revalidate(_:by:timeoutMilliseconds:purpose:_:_:)``.
@@ -330,7 +360,10 @@ package struct ServerMachine: Sendable {
     mutating func takeTouches() -> [SessionTouch] { forwarder.takeTouches() }
     mutating func relay(_ call: LeaderCall, of link: UInt64) { forwarder.relay(call, of: link, &connections) }
 
-    mutating func enqueue(_ proposal: Proposal) { pipeline.enqueue(proposal) }
+    mutating func enqueue(_ proposal: Proposal) {
+        if proposal.operation == .multi { announce(proposal) }
+        pipeline.enqueue(proposal)
+    }
 
     /// Completes the oldest forwarded sync. Transactions still in flight were proposed after it, so the reply does not
     /// wait for them.
@@ -505,18 +538,26 @@ package struct ServerMachine: Sendable {
             guard forwarder.forward(request, body, identities) else {
                 return connections.refuse(request, .marshallingError)
             }
-        } else if let size = pipeline.propose(request, body, identities) {
-            filter.logOversize(size, of: connections[request.slot].peer, &connections)
+        } else if request.operation == .multi, let release = withBarrier(body, of: request.session) {
+            propose(request, ByteReader(release), identities)
+        } else {
+            propose(request, body, identities)
         }
         connections.beginWrite(request)
         if options.access.audits { authenticator.audit.began(request.decode(body), on: connections[request.slot]) }
+    }
+
+    @inline(__always)
+    private mutating func propose(_ request: Request, _ body: ByteReader, _ identities: [Identity]) {
+        guard let size = pipeline.propose(request, body, identities) else { return }
+        filter.logOversize(size, of: connections[request.slot].peer, &connections)
     }
 
     private mutating func sync(_ request: Request, _ path: NodePath, _ body: ByteReader) {
         if role.isLearning {
             forwarder.forward(sync: request, path, body, connections[request.slot].credentials.identities)
         } else {
-            hasNewSyncs = true
+            wantsLease = true
             guard pipeline.delays(sync: request, path) else {
                 return connections.reply(to: request) { $0.writePath(path) }
             }
@@ -529,7 +570,10 @@ package struct ServerMachine: Sendable {
     /// Applies and answers everything up to a zxid, in order.
     mutating func committed(through zxid: Zxid, at moment: Moment) {
         advance(to: moment)
-        defer { resumePaused() }
+        defer {
+            if !reader.announcer.isEmpty { reader.announcer.applied(&connections) }
+            resumePaused()
+        }
         let before = connections.budget.total
         while pipeline.isDue(committed: zxid) {
             connections.budget.answeredQueued()

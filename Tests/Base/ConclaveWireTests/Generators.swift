@@ -101,7 +101,7 @@ struct Generator {
     }
 
     /// How many kinds of requests there are.
-    static let requestKinds = 25
+    static let requestKinds = 26
 
     mutating func request(kind: Int) -> ClientRequest {
         switch kind {
@@ -130,6 +130,7 @@ struct Generator {
         case 21: .getAllChildrenNumber(path: path())
         case 22: .addWatch(path: path(), mode: int32())
         case 23: .whoAmI
+        case 24: .watchEarly(path: path())
         default: .closeSession
         }
     }

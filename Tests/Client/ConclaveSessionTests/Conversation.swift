@@ -117,9 +117,10 @@ struct Conversation {
         receive(writer.bytes)
     }
 
-    mutating func event(_ kind: WatchEvent.Kind, _ path: String, zxid: Int64 = -1) {
+    mutating func event(_ kind: WatchEvent.Kind, _ path: String, zxid: Int64 = -1, isEarly: Bool = false) {
         var writer = ByteWriter()
-        writer.writeEventFrame(type: kind.rawValue, path: NodePath(path), zxid: Zxid(rawValue: zxid))
+        let type = isEarly ? kind.rawValue | EarlyRelease.eventFlag : kind.rawValue
+        writer.writeEventFrame(type: type, path: NodePath(path), zxid: Zxid(rawValue: zxid))
         receive(writer.bytes)
     }
 

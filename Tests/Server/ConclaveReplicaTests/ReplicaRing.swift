@@ -413,6 +413,17 @@ struct ReplicaRing {
         return try ReplyHeader(from: &reader)
     }
 
+    /// Discards the replies that have arrived on a connection, and returns the watch events between them.
+    mutating func events(_ connection: ConnectionID) throws -> [(event: WatcherEvent, zxid: Zxid)] {
+        var events: [(event: WatcherEvent, zxid: Zxid)] = []
+        while let range = try received[connection]?.nextFrame(), let buffer = received[connection]?.buffer {
+            var reader = ByteReader(buffer, in: range)
+            let header = try ReplyHeader(from: &reader)
+            if header.xid == ReservedXid.notification { events.append((try WatcherEvent(from: &reader), header.zxid)) }
+        }
+        return events
+    }
+
     /// Whether a server says so to a new client.
     mutating func confirmsPings(_ id: ServerID) throws -> Bool {
         let (connection, _) = try greet(id, .new())

@@ -57,14 +57,18 @@ package struct RecipeClient: SimulatedClient {
         program.runtime.witness.record
     }
     package var answeredWrites: Int { program.runtime.witness.answeredWrites }
-    package var journal: RecipeJournal { program.journal }
+    package var journal: RecipeJournal {
+        var journal = program.journal
+        journal.earlyReleases = program.runtime.witness.earlyReleases
+        return journal
+    }
     /// The number of holds that the client has been granted.
     package var grants: Int { program.journal.holds.count }
 
     /// The holds of an embedded client end at its death, because its successor may end the session from then on. The
     /// holds of any other client are judged until the end of their window.
     package func journal(killedAt time: Int64) -> RecipeJournal {
-        var journal = program.journal
+        var journal = journal
         guard program.scenario.isEmbedded else { return journal }
         for hold in journal.holds.indices {
             guard let last = journal.holds[hold].validIntervals.indices.last else { continue }

@@ -197,6 +197,7 @@ package struct RecipeJournal: Sendable {
     /// The zxid of the client's final sync, which it makes after its workload has ended.
     var finalSyncZxid: Zxid?
     var holds: [Hold] = []
+    var earlyReleases: [SentRelease] = []
     var uses: [Use] = []
     var attempts = 0
     var handOvers = 0

@@ -95,7 +95,7 @@ enum SimulateOption {
             (
                 "Profiles",
                 FaultProfile.all.map(\.name) + [
-                    "leaders", "last-words", "expiries", "synchronisations", "physics", "slow-disks",
+                    "leaders", "last-words", "expiries", "synchronisations", "hand-overs", "physics", "slow-disks",
                 ]
             ),
             ("Recipes", RecipeFamily.allCases.map(\.rawValue)),
@@ -111,7 +111,7 @@ enum SimulateOption {
 
             \(HelpText.options(of: command))
             \(HelpText.columns(names.map { ($0, $1.joined(separator: ", ")) }, width: 120))
-            `--profile all` leaves out the last five profiles, and `--profile faults` also leaves out none. The
+            `--profile all` leaves out the last seven profiles, and `--profile faults` also leaves out none. The
             profile physics has default settings, distance, slow links, proxies and work that takes time. In slow-disks,
             the syncs of all servers take from 1 ms to 3 s. Neither allows a needless election.
 

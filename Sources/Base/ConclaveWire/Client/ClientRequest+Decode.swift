@@ -10,7 +10,7 @@ extension ClientRequest {
         switch operation {
         case .create, .create2, .createContainer, .createTTL: .create(try CreateRequest(operation, from: &reader))
         case .delete: .delete(path: try reader.readPath(), version: try reader.readInt32())
-        case .exists: .exists(path: try reader.readPath(), watch: try reader.readBool())
+        case .exists: try decodeExists(from: &reader)
         case .getData: .getData(path: try reader.readPath(), watch: try reader.readBool())
         case .setData:
             .setData(path: try reader.readPath(), data: try reader.readBuffer(), version: try reader.readInt32())
@@ -41,6 +41,12 @@ extension ClientRequest {
         case .closeSession: .closeSession
         default: throw .invalid("operation \(operation.rawValue)")
         }
+    }
+
+    private static func decodeExists(from reader: inout ByteReader) throws(DecodingError) -> ClientRequest {
+        let (path, watch) = (try reader.readPath(), try reader.readBool())
+        return watch && EarlyRelease.readWatchMark(from: &reader)
+            ? .watchEarly(path: path) : .exists(path: path, watch: watch)
     }
 
     private static func decodeAuth(from reader: inout ByteReader) throws(DecodingError) -> ClientRequest {

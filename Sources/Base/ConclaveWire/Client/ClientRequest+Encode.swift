@@ -17,6 +17,10 @@ extension ClientRequest {
         case .exists(let path, let watch), .getData(let path, let watch), .getChildren(let path, let watch):
             writer.writePath(path)
             writer.writeBool(watch)
+        case .watchEarly(let path):
+            writer.writePath(path)
+            writer.writeBool(true)
+            writer.writeInt32(EarlyRelease.mark)
         case .getChildren2(let path, let watch, let hint):
             writer.writePath(path)
             writer.writeBool(watch)

@@ -8,6 +8,8 @@ package enum ClientRequest: Equatable, Sendable {
     case create(CreateRequest)
     case delete(path: NodePath, version: Int32)
     case exists(path: NodePath, watch: Bool)
+    /// An `exists` whose watch also fires when a server announces an ``EarlyRelease``.
+    case watchEarly(path: NodePath)
     case getData(path: NodePath, watch: Bool)
     case setData(path: NodePath, data: [UInt8]?, version: Int32)
     case getACL(path: NodePath)
@@ -45,7 +47,7 @@ package enum ClientRequest: Equatable, Sendable {
         switch self {
         case .create(let request): request.operation
         case .delete: .delete
-        case .exists: .exists
+        case .exists, .watchEarly: .exists
         case .getData: .getData
         case .setData: .setData
         case .getACL: .getACL

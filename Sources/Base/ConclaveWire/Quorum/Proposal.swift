@@ -103,7 +103,7 @@ package struct Proposal: Equatable, Sendable {
                 fromUncheckedByteOffset: range.lowerBound &+ offset, as: Number.self))
     }
 
-    private var records: ByteReader {
+    var records: ByteReader {
         ByteReader(buffer, in: (range.lowerBound + TransactionCodec.headerBytes)..<range.upperBound)
     }
 

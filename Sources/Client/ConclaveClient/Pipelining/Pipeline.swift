@@ -120,13 +120,16 @@ package struct Pipeline {
 
     // MARK: - Reads with a watch
 
-    package mutating func watchExists(_ path: String) -> Pending<(stat: Stat?, change: Watch)> {
-        watch(.existence, "exists", path, { .exists(path: $0, watch: true) }) {
+    /// - Parameter isEarly: whether the watch may fire for the release of a lock that is not yet committed; see
+    ///   `EarlyRelease`. Like a listing's hint, that wish is sent only to Conclave's servers.
+    package mutating func watchExists(_ path: String, isEarly: Bool = false) -> Pending<(stat: Stat?, change: Watch)> {
+        let asks = isEarly && driver.state.withLock { $0.machine.confirmsPings }
+        return watch(.existence, "exists", path, { asks ? .watchEarly(path: $0) : .exists(path: $0, watch: true) }) {
             driver, outcome, watch throws(ZooKeeperError) in (try driver.existence(outcome, path), watch)
         }
     }
 
-    /// Works like ``watchExists(_:)``, but leaves a persistent watch at the same path in place; see
+    /// Works like ``watchExists(_:isEarly:)``, but leaves a persistent watch at the same path in place; see
     /// `SessionMachine.submitSharedExistenceWatch`.
     package mutating func watchExistsShared(_ path: String) -> Pending<(stat: Stat?, change: Watch)> {
         defer { calls[calls.count - 1].isSharedExistenceWatch = true }
@@ -210,8 +213,10 @@ package struct Pipeline {
         ) {
             driver throws(ZooKeeperError) in
             let full = try driver.fullPath(path, for: attempted)
-            interest = WatchInterest(kind, at: full, watcher: id)
-            return request(full)
+            let request = request(full)
+            let isEarly = if case .watchEarly = request { true } else { false }
+            interest = WatchInterest(kind, at: full, watcher: id, isEarly: isEarly)
+            return request
         }
         calls[calls.count - 1].interest = interest
         calls[calls.count - 1].call.keep(watch)

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveSession
+import ConclaveWire
 import Synchronization
 
 extension ZooKeeperClient {
@@ -20,6 +21,9 @@ extension ZooKeeperClient {
 
     /// Whether ``validUntil`` counts from the last answered ping, as on Conclave's servers.
     package var confirmsPings: Bool { driver.state.withLock { $0.machine.confirmsPings } }
+
+    /// The data of a receipt whose release the servers may announce early. It is empty unless they are Conclave's.
+    package var earlyReceiptData: [UInt8] { confirmsPings ? EarlyRelease.receiptData : [] }
 
     /// Whether ``confirmsPings`` is still undecided on this connection. The reply to any request decides it.
     package var awaitsConfirmation: Bool { driver.state.withLock { $0.machine.awaitsConfirmation } }

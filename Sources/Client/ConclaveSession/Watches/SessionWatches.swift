@@ -8,7 +8,7 @@ import ConclaveWire
 /// paths include the chroot prefix.
 struct SessionWatches: Sendable {
     private var paths: [NodePath: PathWatches] = [:]
-    private var registrations: [WatcherID: (path: NodePath, kind: WatcherKind)] = [:]
+    private var registrations: [WatcherID: (path: NodePath, kind: WatcherKind, isEarly: Bool)] = [:]
     /// The number of recursive watchers. While it is zero, dispatching an event skips the lookup of ancestor paths.
     private var recursiveCount = 0
     /// Watchers that end with the connection; see ``SessionMachine/submitOptionalWatch(_:at:now:)``.
@@ -49,7 +49,7 @@ struct SessionWatches: Sendable {
         forget(interest)
         guard isWanted else { return }
         paths[interest.path, default: PathWatches()][kind].append(interest.watcher)
-        registrations[interest.watcher] = (interest.path, kind)
+        registrations[interest.watcher] = (interest.path, kind, interest.isEarly)
         if kind == .recursive { recursiveCount += 1 }
     }
 
@@ -98,6 +98,19 @@ struct SessionWatches: Sendable {
         if recursiveCount > 0, kind != .childrenChanged {
             for above in Self.prefixes(of: path) { recipients += paths[above]?.recursive ?? [] }
         }
+        return recipients.sorted()
+    }
+
+    /// Returns and unregisters the watchers that have asked for announcements at this path. The path's other watchers
+    /// wait for the committed change, for which the server keeps their watch.
+    mutating func announced(at path: NodePath) -> [WatcherID] {
+        guard var entry = paths[path] else { return [] }
+        let recipients = (entry.data + entry.existence).filter { registrations[$0]?.isEarly == true }
+        for watcher in recipients { registrations[watcher] = nil }
+        entry.data.removeAll { registrations[$0] == nil }
+        entry.existence.removeAll { registrations[$0] == nil }
+        if entry.data.isEmpty, entry.existence.isEmpty { entry.armed.remove(.data) }
+        paths[path] = entry.isIdle ? nil : entry
         return recipients.sorted()
     }
 

@@ -29,8 +29,11 @@ package struct WatchInterest: Equatable, Sendable {
     /// The watched path, including the chroot prefix.
     package let path: NodePath
     package let watcher: WatcherID
+    /// Whether the watcher also accepts the announcement of an `EarlyRelease`.
+    package let isEarly: Bool
 
-    package init(_ kind: WatcherKind, at path: NodePath, watcher: WatcherID) {
+    package init(_ kind: WatcherKind, at path: NodePath, watcher: WatcherID, isEarly: Bool = false) {
+        self.isEarly = isEarly
         self.kind = kind
         self.path = path
         self.watcher = watcher

@@ -10,7 +10,7 @@ import ConclaveCore
 /// ```
 ///
 /// Leases are short, because the successor of a dead leader has to wait until they expire. They are renewed only while
-/// clients send syncs.
+/// clients send syncs or early releases.
 ///
 /// - Source: Ongaro, Consensus: Bridging Theory and Practice (2014), section 6.4: read indexes and leases.
 struct LeaderLease: Sendable {
@@ -27,7 +27,8 @@ struct LeaderLease: Sendable {
     private let percent: Int64
     private(set) var followedAt: Instant?
     private(set) var end: Instant?
-    /// When the quorum, or a relay's leader, was last heard. Unlike `followedAt`, it outlasts the followers' connections.
+    /// When the quorum, or a relay's leader, was last heard. Unlike `followedAt`, it outlasts the followers'
+    /// connections.
     private var heardAt = Instant.start
     private(set) var lastPing = Instant.start
     /// When to send an extra ping, outside the regular heartbeats.

@@ -30,6 +30,7 @@ struct ConnectionTable: Sendable {
     private var pingsDue = Instant.distantFuture
     private var paused = RingBuffer<ConnectionID>()
     private var dirty: [(slot: Int, id: ConnectionID)] = []
+    private var urgent: ConnectionID?
     private var actions: [ServerAction] = []
 
     init(_ options: ServerOptions, lastApplied: Zxid, now: Instant) {
@@ -118,8 +119,8 @@ struct ConnectionTable: Sendable {
         for slot in slots.indices where slots[slot].session != nil { close(slot, reason) }
     }
 
-    /// When to call ``takeLatePings()``, ``closeUnvouched()`` or ``closeSilent()``. The last is due on whole seconds, so
-    /// that the deadline does not move with every event.
+    /// When to call ``takeLatePings()``, ``closeUnvouched()`` or ``closeSilent()``. The last is due on whole seconds,
+    /// so that the deadline does not move with every event.
     var nextDeadline: Instant {
         let due = min(pingsDue, contact.deadline)
         guard freshCount > 0 || !logins.isEmpty else { return due }
@@ -461,12 +462,16 @@ struct ConnectionTable: Sendable {
         sent(slot)
     }
 
-    /// - Parameter zxid: the zxid of the change. As in Apache ZooKeeper, it is unknown for an event that a client
-    ///   missed while disconnected.
-    mutating func sendEvent(_ kind: WatchEvent.Kind, _ path: NodePath, zxid: Zxid, _ slot: Int) {
+    /// - Parameters:
+    ///   - zxid: the zxid of the change. As in Apache ZooKeeper, it is unknown for an event that a client missed while
+    ///     disconnected.
+    ///   - isEarly: whether the event announces an ``EarlyRelease``, and `zxid` is the last applied one.
+    mutating func sendEvent(_ kind: WatchEvent.Kind, _ path: NodePath, zxid: Zxid, isEarly: Bool = false, _ slot: Int) {
         guard !slots[slot].isClosing else { return }
         let before = self[events: slot].count
-        self[events: slot].writeEventFrame(type: kind.rawValue, path: path, zxid: zxid)
+        let type = isEarly ? kind.rawValue | EarlyRelease.eventFlag : kind.rawValue
+        self[events: slot].writeEventFrame(type: type, path: path, zxid: zxid)
+        if isEarly, urgent == nil { urgent = slots[slot].id }
         let after = self[events: slot].count
         // Exclude the frame's length prefix, as the statistics for replies do.
         statistics.eventBytes &+= after - before - 4
@@ -615,6 +620,7 @@ struct ConnectionTable: Sendable {
     mutating func takeOutput(into output: inout ReplicaOutput) {
         actions.move(to: &output.clients)
         guard !dirty.isEmpty else { return }
+        if urgent != nil { output.urgent = urgent.take() }
         for (slot, id) in dirty {
             slots[slot].isDirty = false
             output.flushable.append(id)

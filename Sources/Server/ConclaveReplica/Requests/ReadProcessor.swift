@@ -8,6 +8,7 @@ struct ReadProcessor: Sendable {
     /// server expires sessions itself, or its leader confirms its leadership first. An Apache leader may have been
     /// deposed without noticing.
     var confirmsPings = true
+    var announcer: ReleaseAnnouncer
     private let options: ServerOptions
     private var childLists: ChildListCache
     private var nonReaders = NonReaderIndex()
@@ -16,6 +17,7 @@ struct ReadProcessor: Sendable {
 
     init(_ options: ServerOptions) {
         self.options = options
+        announcer = ReleaseAnnouncer(options)
         childLists = ChildListCache(limitBytes: options.childListCacheBytes)
     }
 
@@ -77,13 +79,17 @@ struct ReadProcessor: Sendable {
         {
             throw Refusal(.noAuth)
         }
+        var isEarly = false
         // Only exists can watch a missing node, and that watch fires when the node is created.
         if asked.flag, node != nil || operation == .exists {
-            let modes: WatchModes = operation == .getData || operation == .exists ? .data : .child
+            isEarly = operation == .exists && EarlyRelease.readWatchMark(from: &rest)
+            let modes: WatchModes = isEarly ? .early : operation == .getData || operation == .exists ? .data : .child
             guard connections.watches.add(path, modes, for: request.connection.rawValue) else {
                 throw Refusal(.systemError)
             }
         }
+        // A client expects a watch's event only after the reply.
+        defer { if isEarly { announcer.watched(body.bytes[asked.path], &connections) } }
         guard let node else {
             let confirms = operation == .exists && confirmsPings && PingConfirmation.asks(body.bytes[asked.path])
             return connections.reply(to: request, .noNode) { if confirms { PingConfirmation.encode(into: &$0) } }
@@ -218,7 +224,8 @@ struct ReadProcessor: Sendable {
                 connections.sendEvent(event.kind, event.path, zxid: WatcherEvent.unknownZxid, request.slot)
             }
             guard isComplete else {
-                // The Java client, the C client and go-zookeeper would ignore an error, and go on without their watches.
+                // The Java client, the C client and go-zookeeper would ignore an error, and go on without their
+                // watches.
                 let peer = connections[request.slot].peer
                 connections.log(.warning, "refused \(peer): its watches exceed the limits on watches", .requestRefused)
                 connections.fail(request, .systemError)

@@ -47,7 +47,7 @@ struct Leading: Sendable {
             perform(action, &member)
         }
         var moved = answerAboutSessions(&member) || !actions.isEmpty
-        // Answer the local clients' syncs that the lease covers, and extend the lease if new syncs have arrived.
+        // Answer the local clients' syncs that the lease covers, and extend the lease if a request has needed it.
         if let newest = member.server.leads(through: hub.machine.leadsThrough, at: member.moment) {
             hub.machine.confirmForSync(now: max(member.now, newest))
             moved = true

@@ -22,8 +22,9 @@ extension ConfigurationKey {
             "conclave.leaseTime", .property,
             .number(\.consensus.leaseMilliseconds.asInt, 0...1_000, unit: "milliseconds, 0 off"),
             "20 ms",
-            "leader lease: for how long a leader answers linearizable reads without asking its followers. An "
-                + "election can take this much longer. 0 disables the lease, so that reads do not depend on clocks"),
+            "leader lease: for how long a leader answers linearizable reads and hands locks over early without "
+                + "asking its followers. An election can take this much longer. 0 disables the lease, so that reads do "
+                + "not depend on clocks"),
         .file(
             "standaloneEnabled", .special(.standaloneEnabled), "`true`",
             "a single voter runs standalone, without leader election"),

@@ -283,6 +283,10 @@ final class ServerDriver {
             if output.isEmpty { output = taken }
         }
         for action in taken.actions { perform(action) }
+        if let id = taken.urgent {
+            flush(id)
+            connections[id]?.connection.flush()
+        }
         // Send proposals before waking the local disk thread. A commit waits for the followers, whose acknowledgements
         // take longer.
         if !taken.storage.isEmpty { peers?.flush(taken.actions) }

@@ -15,9 +15,12 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     package static let persistent = WatchModes(rawValue: 4)
     /// A persistent watch that fires when the node or any descendant is created, deleted or written.
     package static let recursive = WatchModes(rawValue: 8)
+    /// A watch like ``data`` that also fires when the release of a lock is announced ahead of its commit.
+    package static let early = WatchModes(rawValue: 16)
 
-    static let once: WatchModes = [.data, .child]
-    package static let all: WatchModes = [.data, .child, .persistent, .recursive]
+    static let onceOnData: WatchModes = [.data, .early]
+    static let once: WatchModes = [.data, .early, .child]
+    package static let all: WatchModes = [.data, .early, .child, .persistent, .recursive]
 
     /// 1 if these modes watch both a node's data and its children, which Apache's server counts as two watches, and
     /// otherwise 0.
@@ -37,7 +40,7 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     package init?(watcherType: Int32) {
         switch watcherType {
         case 1: self = .child
-        case 2: self = .data
+        case 2: self = .onceOnData
         case 3: self = .all
         case 4: self = .persistent
         case 5: self = .recursive

@@ -16,7 +16,7 @@ extension WatchTable {
         }
     }
 
-    private static let dataTable: WatchModes = [.data, .persistent, .recursive]
+    private static let dataTable: WatchModes = [.data, .early, .persistent, .recursive]
 
     /// The totals that `wchs` reports. Cost: one pass over all watches.
     package var summary: Summary {

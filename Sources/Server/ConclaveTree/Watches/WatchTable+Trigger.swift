@@ -11,15 +11,22 @@ extension WatchTable {
         guard !isEmpty else { return }
         switch effect {
         case .created(let path, let acl, let parentACL):
-            fireNode(.created, path, acl, notifying: [.data, .persistent], used: .data, &output)
+            fireNode(.created, path, acl, notifying: [.onceOnData, .persistent], used: .onceOnData, &output)
             fireChildren(of: path, parentACL, &output)
         case .dataChanged(let path, let acl):
-            fireNode(.dataChanged, path, acl, notifying: [.data, .persistent], used: .data, &output)
+            fireNode(.dataChanged, path, acl, notifying: [.onceOnData, .persistent], used: .onceOnData, &output)
         case .deleted(let path, let acl, let parentACL):
-            fireNode(.deleted, path, acl, notifying: [.data, .child, .persistent], used: .once, &output)
+            fireNode(.deleted, path, acl, notifying: [.once, .persistent], used: .once, &output)
             fireChildren(of: path, parentACL, &output)
         case .sessionCreated, .sessionClosed: break
         }
+    }
+
+    /// Removes the early watches on a path, and appends their connections to `output` in ascending order.
+    package mutating func fireEarly(at path: NodePath, into output: inout [UInt64]) {
+        guard !isEmpty else { return }
+        fire(at: path.utf8.span, notifying: .early, used: .early, into: &output)
+        if output.count > 1 { output.sort() }
     }
 
     private mutating func fireNode(

@@ -18,7 +18,7 @@ struct ActiveFault: Sendable {
 extension Simulation {
     mutating func begin(fault index: Int) {
         guard phase == .safety else { return }
-        let fault = plan.faults[index]
+        let fault = faults[index]
         guard let target = options.physics.map({ aim(fault, $0) }) ?? resolve(fault.target) else { return }
         world.current = target
         let until = min(
@@ -59,9 +59,26 @@ extension Simulation {
         }
     }
 
+    /// Accepts about every second invitation, and aims the fault at the leader or at the client that has invited it.
+    mutating func beginInvitedFault() {
+        guard phase == .safety, world.time >= nextInvitedFault, world.networkRandom.chance(perMille: 500) else {
+            return
+        }
+        let kind = plan.invited[world.networkRandom.index(below: plan.invited.count)]
+        let hitsClient = [.isolateClient, .cutClient, .pauseClient, .killClient].contains(kind)
+        let lasts = world.networkRandom.magnitude(hitsClient ? 50...5_000 : 50...1_500)
+        let choice = hitsClient ? UInt64(max(0, world.current - options.servers)) : world.networkRandom.next()
+        nextInvitedFault = world.time + 500_000_000
+        faults.append(
+            PlannedFault(
+                kind, atMilliseconds: world.time / 1_000_000, lastsMilliseconds: lasts, target: .leader, choice: choice)
+        )
+        begin(fault: faults.count - 1)
+    }
+
     mutating func end(fault index: Int) {
         guard var active = activeFaults[index] else { return }
-        let fault = plan.faults[index]
+        let fault = faults[index]
         world.current = active.process
         if fault.kind == .flap, world.time < active.until, phase == .safety {
             for (from, to) in active.cuts {

@@ -31,6 +31,10 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
 
     var phase = Phase.safety
     var phaseDeadline: Int64 = 0
+    /// The faults of the plan, followed by the invited faults that have begun.
+    var faults: [PlannedFault]
+    /// The time before which no further invitation is accepted, so that the cluster recovers in between.
+    var nextInvitedFault: Int64 = 0
     var activeFaults: [Int: ActiveFault] = [:]
     /// For each client, the number of its writes that had been answered when healing began.
     var writesBeforeHealing: [Int] = []
@@ -45,6 +49,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     ) {
         self.options = options
         self.plan = plan
+        faults = plan.faults
         self.serverSetup = serverSetup
         self.clientSetup = clientSetup
         world = World(options)
@@ -89,6 +94,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
         }
         world.time = planned.time
         dispatch(planned)
+        if exchange(&world.invitesFault, with: false), !plan.invited.isEmpty { beginInvitedFault() }
         return true
     }
 

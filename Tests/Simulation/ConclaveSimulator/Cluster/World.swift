@@ -21,6 +21,9 @@ package struct World: Sendable {
     /// The deployed member lists, if the run has ``SimulationOptions/hasRollouts``.
     package var rollout: Rollout?
 
+    /// A process sets this at a moment that is too short for planned faults to hit; see ``FaultPlan/invited``.
+    package var invitesFault = false
+
     var queue = EventQueue()
     package internal(set) var processes: [ProcessState]
     /// The index of the process that is handling the current event.

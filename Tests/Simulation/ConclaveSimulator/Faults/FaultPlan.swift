@@ -34,10 +34,12 @@ package struct PlannedFault: Sendable, Equatable {
 package struct FaultPlan: Sendable, Equatable {
     /// The faults, sorted by time.
     package var faults: [PlannedFault]
+    /// The kinds of fault that may also begin whenever a process sets ``World/invitesFault``.
+    package var invited: [FaultKind] = []
 
     package static let none = FaultPlan(faults: [])
 
-    package init(faults: [PlannedFault]) { self.faults = faults }
+    package init(faults: [PlannedFault], invited: [FaultKind] = []) { (self.faults, self.invited) = (faults, invited) }
 
     /// Draws a plan.
     ///
@@ -46,6 +48,7 @@ package struct FaultPlan: Sendable, Equatable {
     package static func drawn(seed: UInt64, profile: FaultProfile, safetyMilliseconds: Int64) -> FaultPlan {
         var random = SeededRandom(seed: seed ^ 0x6661_756C_7473_2121)
         if profile == .absences { return absences(using: &random, safetyMilliseconds) }
+        if profile == .handOvers { return FaultPlan(faults: [], invited: profile.kinds) }
         if profile == .physics { return withPhysics(using: &random, safetyMilliseconds) }
         if profile == .slowDisks { return withSlowDisks(using: &random) }
         if profile == .expiries { return expiries(using: &random, safetyMilliseconds) }
@@ -75,7 +78,8 @@ package struct FaultPlan: Sendable, Equatable {
 
     func withDamage(seed: UInt64, safetyMilliseconds: Int64) -> FaultPlan {
         let damage = Self.drawn(seed: ~seed, profile: .damage, safetyMilliseconds: safetyMilliseconds)
-        return FaultPlan(faults: (faults + damage.faults).sorted { $0.atMilliseconds < $1.atMilliseconds })
+        return FaultPlan(
+            faults: (faults + damage.faults).sorted { $0.atMilliseconds < $1.atMilliseconds }, invited: invited)
     }
 
     /// Adds the loss of `seed % 3` volumes. In half of these plans, another server is away when the empty ones return.
@@ -97,7 +101,7 @@ package struct FaultPlan: Sendable, Equatable {
                     kinds[random.index(below: kinds.count)], atMilliseconds: start,
                     lastsMilliseconds: random.between(1_000...3_000), target: .server(first + count), choice: 0))
         }
-        return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds })
+        return FaultPlan(faults: faults.sorted { $0.atMilliseconds < $1.atMilliseconds }, invited: invited)
     }
 
     /// Each leader in turn is cut off or paused for long enough to be replaced. A change of clock drift precedes each
@@ -152,8 +156,8 @@ package struct FaultPlan: Sendable, Equatable {
         return FaultPlan(faults: faults)
     }
 
-    /// One of three servers misses some writes, and the other two crash. The lagging server returns with one of them, and
-    /// both crash at about the time when it catches up. It then meets the third server first.
+    /// One of three servers misses some writes, and the other two crash. The lagging server returns with one of them,
+    /// and both crash at about the time when it catches up. It then meets the third server first.
     private static func synchronisations(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
         func away(_ server: Int, from start: Int64, to end: Int64) {
@@ -280,6 +284,16 @@ package struct FaultProfile: Sendable, Equatable {
     /// Crashes in the middle of a new leader's first synchronisation: see ``FaultPlan``.
     package static let synchronisations = FaultProfile("synchronisations", [.kill, .powerLoss])
 
+    /// Leaders, connections and sessions that are lost between the sending of a lock's release and its commit. The
+    /// kinds that can lose an announced release are listed several times, so that they are drawn more often.
+    package static let handOvers = FaultProfile(
+        "hand-overs",
+        [
+            .kill, .powerLoss, .powerLossAll, .isolateFromServers, .mute, .pause, .resetProcess, .resetEverything,
+            .isolateClient, .cutClient, .pauseClient, .killClient, .powerLossAll, .powerLossAll, .isolateFromServers,
+            .isolateFromServers, .mute, .mute,
+        ])
+
     /// For runs with ``Physics``, in which a quorum is always healthy: see ``Stability``.
     package static let physics = FaultProfile("physics", [.kill, .pause, .slowProcess])
     /// For runs with ``SlowSyncs``.
@@ -300,6 +314,8 @@ package struct FaultProfile: Sendable, Equatable {
     ]
 
     package static func named(_ name: String) -> FaultProfile? {
-        (all + [.leaders, .lastWords, .expiries, .synchronisations, .physics, .slowDisks]).first { $0.name == name }
+        (all + [.leaders, .lastWords, .expiries, .synchronisations, .handOvers, .physics, .slowDisks]).first {
+            $0.name == name
+        }
     }
 }

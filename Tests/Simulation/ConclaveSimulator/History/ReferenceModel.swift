@@ -62,6 +62,11 @@ package struct RecordedWatch<Key: Hashable & Sendable>: Sendable {
     /// Whether the service may miss the change, as it does if a node is created and deleted while the client is
     /// disconnected.
     package var mayMiss = false
+    /// Whether the watch was ended by the announcement of a change that may never be committed.
+    package var wasAnnounced = false
+
+    /// Whether the client was woken, by an event or by an announcement.
+    package var hasWoken: Bool { firedMoment != nil || wasAnnounced }
 }
 
 /// All requests and watches of one client, in order.
@@ -95,6 +100,10 @@ package struct ClientRecord<Request: Sendable, Response: Sendable & Equatable, W
     package mutating func fire(_ watch: Int, moment: UInt64) { watches[watch].firedMoment = moment }
 
     package mutating func end(watch: Int, moment: UInt64) { watches[watch].endedMoment = moment }
+
+    package mutating func announce(watch: Int, moment: UInt64) {
+        (watches[watch].endedMoment, watches[watch].wasAnnounced) = (moment, true)
+    }
 
     package mutating func excuse(watch: Int) { watches[watch].mayMiss = true }
 }

@@ -2,7 +2,7 @@ import ConclaveCore
 import Recipes
 
 /// A holder has no conflicting contender ahead of it, in the order of the nodes' sequence numbers. It need not wait for
-/// the deletion of a node that its own session has released.
+/// the deletion of a node that its own session has released, or whose holder has sent an early release.
 ///
 /// Source: `Safety.md`, S1: the lowest contender holds; the fair lock's promise of first come, first served.
 struct ArrivalOrder: RecipeJudge {
@@ -26,7 +26,7 @@ struct ArrivalOrder: RecipeJudge {
                 guard let own = ContenderName(RecipeHistory.name(of: node)) else { return "\(node) is no contender" }
                 let earlier = contenders.first { other in
                     other.name < own && !(own.isShared && other.name.isShared) && other.life.isThere(at: hold.seenAt)
-                        && !holds.contains { $0.holding.node == other.life.path && $0.wasPassedOn(to: hold) }
+                        && !holds.contains { $0.holding.node == other.life.path && run.wasPassedOn($0, to: hold) }
                 }
                 if let earlier { return "\(node) held at \(hold.seenAt) behind \(earlier.life.path)" }
             }

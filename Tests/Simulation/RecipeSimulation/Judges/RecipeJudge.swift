@@ -14,7 +14,7 @@ extension RecipeClient {
         [
             LastingState.self, ScopeOutcomes.self, ScopeBeginnings.self, UniqueNumbers.self, LossOnce.self,
             Ownership.self,
-            MutualExclusion.self, ArrivalOrder.self, GrowingTokens.self,
+            MutualExclusion.self, ArrivalOrder.self, EarlyHandOvers.self, GrowingTokens.self,
             HoldWindows.self, LockDelays.self, Leases.self, GuardedWrites.self, FencedUses.self, LowestNumber.self,
             CountedOnce.self, Followers.self, QueueOnce.self, QueueBounds.self, Gatherings.self, Openings.self,
             NoHerd.self,

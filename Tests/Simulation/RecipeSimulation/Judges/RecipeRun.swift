@@ -19,6 +19,9 @@ struct RecipeRun {
     let faults: FaultCounts
     /// For each path, the sessions whose watch on that node has fired. The order of this dictionary is never used.
     let told: [String: Set<SessionID>]
+    let committed: [LogEntry]
+    /// The early releases by the paths of their nodes. The order of this dictionary is never used.
+    let earlyReleases: [String: SentRelease]
 
     init(_ testimony: RunEvidence<RecipeClient>, _ scenario: Scenario) {
         self.scenario = scenario
@@ -26,11 +29,14 @@ struct RecipeRun {
         faults = testimony.faults
         var told: [String: Set<SessionID>] = [:]
         for watch in testimony.witnesses.flatMap(\.record.watches)
-        where watch.firedMoment != nil && !watch.key.isOnChildren {
+        where watch.hasWoken && !watch.key.isOnChildren {
             told[watch.key.path, default: []].insert(watch.session)
         }
         self.told = told
         journals = testimony.witnesses.map { ($0.journal, $0.isAlive) }
+        committed = testimony.committed
+        earlyReleases = Dictionary(journals.flatMap(\.journal.earlyReleases).map { ($0.node, $0) }) { first, _ in first
+        }
         let all = journals.flatMap(\.journal.holds).sorted { $0.moment < $1.moment }
         holds = all.filter { !$0.holding.isMode }
         modes = all.filter(\.holding.isMode)
@@ -46,12 +52,20 @@ struct RecipeRun {
         history.life(of: hold.holding.node, created: hold.holding.token)?.deleted ?? Zxid(rawValue: .max)
     }
 
+    /// Whether `old` was released before `next` was granted, in a way that lets `next` begin before the delete is
+    /// committed: within one session, or by an early release.
+    func wasPassedOn(_ old: Hold, to next: Hold) -> Bool {
+        guard let end = old.endings.first, case .released = end.ending, end.moment < next.moment else { return false }
+        return old.session == next.session || earlyReleases[old.holding.node].map { $0.moment < next.moment } == true
+    }
+
     private func changes(_ kind: ChangeStep.Kind) -> Int {
         Set(journals.flatMap(\.journal.steps).filter { $0.kind == kind }.map(\.path)).count
     }
 
     var tallies: [String: Int] {
         var tallies = talliesOfRecipes.merging(talliesOfServices, uniquingKeysWith: +)
+        tallies.merge(EarlyHandOvers.tallies(self), uniquingKeysWith: +)
         for (journal, _) in journals { tallies.merge(journal.tallies, uniquingKeysWith: +) }
         for status in scenario.places.flatMap({ MirrorCopies.statuses(of: $0, history) }) {
             tallies[status.isExact ? "exact copies" : "inexact copies", default: 0] += 1
@@ -91,7 +105,8 @@ struct RecipeRun {
         return [
             "grants": holds.count, "losses": losses,
             "grants before the delete": zip(holds, holds.dropFirst()).count { old, new in
-                old.excludes(new) && old.wasPassedOn(to: new) && end(of: old) > new.seenAt
+                old.excludes(new) && old.session == new.session && wasPassedOn(old, to: new)
+                    && end(of: old) > new.seenAt
             },
             "grants by receipt": told.keys.count { $0.hasSuffix("-released") },
             "additions": journals.reduce(0) { $0 + $1.journal.additions.count { $0.change != nil } },
@@ -127,12 +142,6 @@ struct RecipeRun {
 }
 
 extension RecipeJournal.Hold {
-    /// Whether `next` belongs to the same session, which had released this hold before `next` was granted.
-    func wasPassedOn(to next: Self) -> Bool {
-        guard session == next.session, let end = endings.first, case .released = end.ending else { return false }
-        return end.moment < next.moment
-    }
-
     /// Whether the two holds must never overlap.
     func excludes(_ other: Self) -> Bool { holding.excludes(other.holding) }
 }

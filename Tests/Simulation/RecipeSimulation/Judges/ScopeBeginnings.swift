@@ -2,7 +2,8 @@ import ConclaveCore
 import Recipes
 
 /// Even if nodes are removed by hand, no body begins while another session's conflicting contender is ahead of it, or
-/// on a node whose removal the client could have known of.
+/// on a node whose removal the client could have known of. A contender that has sent an early release is no longer
+/// ahead.
 ///
 /// Source: `Safety.md`, S1 and S6.
 struct ScopeBeginnings: RecipeJudge {
@@ -22,6 +23,7 @@ struct ScopeBeginnings: RecipeJudge {
             }
             let earlier = lives.first { life in
                 life.owner != own.owner && life.created < own.created && life.isThere(at: scope.seen.after)
+                    && run.earlyReleases[life.path].map { $0.moment < scope.began } != true
                     && ContenderName(RecipeHistory.name(of: life.path)).map { !(name.isShared && $0.isShared) } == true
             }
             if let earlier { return "\(own.path) was granted at \(scope.seen.after) behind \(earlier.path)" }

@@ -1,8 +1,8 @@
 /// Bugs that can be planted, one at a time. Each is of a kind that real libraries have had.
 ///
-/// The product has no switch for them. Most are implemented on the wire by ``WireBugInjector``, which changes what a recipe
-/// sees or sends to match what a recipe with the bug would have seen or sent. The others are implemented by the program
-/// that uses the recipe.
+/// The product has no switch for them. Most are implemented on the wire by ``WireBugInjector``, which changes what a
+/// recipe sees or sends to match what a recipe with the bug would have seen or sent. The others are implemented by the
+/// program that uses the recipe.
 package enum RecipeBug: String, CaseIterable, Sendable {
     // Bugs in waiting and contending.
     /// Every waiter watches the first contender, so that each release wakes all waiters.
@@ -12,6 +12,10 @@ package enum RecipeBug: String, CaseIterable, Sendable {
     /// Every contender that leaves a queue gives a receipt, even from the middle of the queue, after a loss, or for a
     /// node that is replaced.
     case forgesReceipt
+    /// A release is announced to the next waiter although an earlier write of its session is not yet committed.
+    case announcesAheadOfWrite
+    /// A waiter that gives up has its departure announced like the release of a holder.
+    case announcesOutOfTurn
     /// Watch events are dropped, so that no waiter is woken.
     case sleepsOn
     /// A semaphore grants one lease more than its limit.
@@ -136,6 +140,7 @@ extension RecipeBug {
         switch self {
         case .watchesFirst, .takesEventForGrant, .countsRefusals: [.lock, .election]
         case .forgesReceipt: [.lock, .election, .readWrite, .delayedLock]
+        case .announcesAheadOfWrite, .announcesOutOfTurn: [.lock, .readWrite]
         case .claimsBlindly, .forgetsMissedTimes: [.schedule]
         case .abortsBlindly, .votesLate, .waitsForCoordinator: [.agreement]
         case .looksOnce, .takesWakingForDone: [.once]

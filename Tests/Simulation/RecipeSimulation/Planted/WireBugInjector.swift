@@ -33,6 +33,7 @@ struct WireBugInjector: Sendable {
     private var lastClaim: [UInt8] = []
     private var lastSynced = ""
     private var hasHeard = false
+    private var newestAnswer = Zxid.zero
     /// Whether a runner's node has been deleted since the client last checked the `done` record.
     private var wasWoken = false
 
@@ -78,12 +79,28 @@ struct WireBugInjector: Sendable {
 
     private mutating func changed(_ request: ClientRequest) -> ClientRequest {
         switch (bug, request) {
-        case (.watchesFirst, .exists(let path, watch: true)):
+        case (.watchesFirst, .exists(let path, watch: true)), (.watchesFirst, .watchEarly(let path)):
             guard !made.contains(path.text), let first = contenders[RecipeHistory.parent(of: path.text)]?.first else {
                 return request
             }
             stoodInFor[first] = path.text
             return .exists(path: NodePath(first), watch: true)
+        case (.announcesAheadOfWrite, .multi(var parts)):
+            // The leader keeps a barrier that is already there, and this one leaves out the unanswered write.
+            guard case .create(var receipt)? = parts.first, receipt.data == EarlyRelease.receiptData,
+                asked.contains(where: { $0.sent.operation == .setData })
+            else { return request }
+            receipt.data = EarlyRelease.receiptData(barrier: newestAnswer)
+            parts[0] = .create(receipt)
+            return .multi(parts)
+        case (.announcesOutOfTurn, .delete(let path, _)):
+            // A contender that was not first in its last listing, and has had no event since, is still waiting.
+            let queue = contenders[RecipeHistory.parent(of: path.text)] ?? []
+            guard !hasHeard, queue.dropFirst().contains(path.text), !made.contains(queue[0]) else { return request }
+            let receipt = NodePath(path.text + "-released")
+            let create = CreateRequest(
+                operation: .create, path: receipt, data: EarlyRelease.receiptData, acl: .open, flags: 1)
+            return .multi([.create(create), .delete(path: receipt, version: -1), request])
         case (.writesBlindly, .setData(let path, let data, _)), (.abortsBlindly, .setData(let path, let data, _)):
             return .setData(path: path, data: data, version: -1)
         case (.takesWakingForDone, .exists(let path, watch: false)) where path.text.hasSuffix("/done"):
@@ -171,6 +188,7 @@ struct WireBugInjector: Sendable {
             }
             var (error, body) = (header.error, ReplyBody.none)
             if error == .ok { body = (try? .decode(for: asked.sent.operation, from: &reader)) ?? .none }
+            newestAnswer = max(newestAnswer, header.zxid)
             learn(asked, body)
             change(&body, &error, asked)
             let start = writer.openReplyFrame(xid: header.xid, zxid: header.zxid, error: error)
@@ -211,12 +229,15 @@ struct WireBugInjector: Sendable {
         switch (asked.meant, body) {
         // The client treats `nodeExists` as an answer from the leader.
         case (.create, _) where bug == .countsRefusals && error == .invalidACL: error = .nodeExists
+        case (.delete, .multi(let results)):
+            if case .failed? = results.last { error = .noNode }
+            body = .none
         case (.delete, _) where bug == .ignoresLostHold && error == .noNode: error = .ok
         case (.multi, .multi(let results)) where bug == .repeatsLastNumber: body = .multi(results.map(Self.lowered))
         case (.getChildren2(let path, _, _), .children(let names, let stat)):
             body = .children(names.filter { isSeen($0, below: path.text) } + doubles(below: path.text), stat)
             hasHeard = false
-        case (.exists(let path, _), .stat(var stat)):
+        case (.exists(let path, _), .stat(var stat)), (.watchEarly(let path), .stat(var stat)):
             if takesForMissing(path.text) { return error = .noNode }
             if bug == .countsItselfTwice { stat.numChildren += 1 }
             if bug == .takesLockOfOthers { stat.ephemeralOwner = session }

@@ -23,7 +23,7 @@ enum WireForm {
                 parts.compactMap { part in
                     if case .getChildren(let path, _) = part { .children(path.text) } else { tree(part) }
                 })
-        case .exists(let path, _): return .exists(path.text)
+        case .exists(let path, _), .watchEarly(let path): return .exists(path.text)
         case .getData(let path, _): return .get(path.text)
         // The answer has no stat, just like a list of children in a bundle.
         case .getChildren(let path, _): return .bundle([.children(path.text)])
@@ -41,7 +41,7 @@ enum WireForm {
     /// Returns the watch that a read sets, if any.
     static func watch(_ request: ClientRequest) -> TreeWatchKey? {
         switch request {
-        case .exists(let path, watch: true), .getData(let path, watch: true):
+        case .exists(let path, watch: true), .watchEarly(let path), .getData(let path, watch: true):
             TreeWatchKey(path: path.text, isOnChildren: false)
         case .getChildren(let path, watch: true), .getChildren2(let path, watch: true, _):
             TreeWatchKey(path: path.text, isOnChildren: true)

@@ -21,6 +21,8 @@ struct WireWitness: Sendable {
         let key: TreeWatchKey
         /// Whether the watch was set on a node that did not exist.
         let isExistence: Bool
+        /// Whether the watch has asked for announcements of early releases.
+        let isEarly: Bool
         /// Whether the watch's connection was lost, and the client has not yet registered the watch on a new one.
         var isLapsed = false
     }
@@ -36,6 +38,9 @@ struct WireWitness: Sendable {
     /// The newest state that an answer has shown to any session of the process.
     private(set) var newestAnswer = Zxid.zero
     private(set) var session = SessionID.none
+    private(set) var earlyReleases: [SentRelease] = []
+    /// The state in which the present session got its last announcement.
+    private var announcedAt = Zxid.zero
     /// The number of the connection on which the client has received a connect response, or `nil` while it is
     /// disconnected.
     private(set) var connection: Int?
@@ -55,7 +60,7 @@ struct WireWitness: Sendable {
         var next = WireWitness()
         next.record = record
         next.answeredWrites = answeredWrites
-        (next.newestAnswer, next.greetings) = (newestAnswer, greetings)
+        (next.newestAnswer, next.greetings, next.earlyReleases) = (newestAnswer, greetings, earlyReleases)
         return next
     }
 
@@ -107,6 +112,7 @@ struct WireWitness: Sendable {
         case .ping, .auth: return
         // The client sends this read by itself, and it concerns no real node.
         case .exists(PingConfirmation.path, _): return
+        case .multi(let parts): noteRelease(xid, parts, &world)
         default: break
         }
         // A client registers its watches again before any other request, so it has abandoned those that are still
@@ -121,6 +127,18 @@ struct WireWitness: Sendable {
             disarm(path.text, type, &world)
         }
         asked.append(PendingRequest(xid: xid, request: request, operation: operation))
+    }
+
+    private mutating func noteRelease(_ xid: Int32, _ parts: [ClientRequest], _ world: inout World) {
+        // Compare only the mark, because a planted bug supplies a barrier of its own.
+        guard case .create(let receipt)? = parts.first, case .delete(let node, _)? = parts.last,
+            receipt.data?.starts(with: EarlyRelease.receiptData.prefix(4)) == true
+        else { return }
+        earlyReleases.append(
+            SentRelease(
+                node: node.text, session: session, cxid: xid, moment: world.moment(),
+                committed: world.view.lastCommitted))
+        world.invitesFault = true
     }
 
     private mutating func rearmed(_ watches: SetWatches) {
@@ -158,7 +176,7 @@ struct WireWitness: Sendable {
             if header.xid == ReservedXid.notification {
                 // The events of the session's expiry may arrive in the same bytes as a grant that preceded it.
                 if !hasExpired { seen = max(seen, header.zxid) }
-                if let event = try? WatcherEvent(from: &reader) { fired(event, &world) }
+                if let event = try? WatcherEvent(from: &reader) { fired(event, at: header.zxid, &world) }
             } else if header.xid > 0 {
                 answered(header, &reader, &world)
             }
@@ -181,6 +199,9 @@ struct WireWitness: Sendable {
         guard let operation = asked.operation, header.error != .sessionExpired, header.error != .sessionMoved else {
             return
         }
+        if header.zxid < announcedAt {
+            world.fail("a session never goes back behind an announcement", "\(header.zxid) after \(announcedAt)")
+        }
         let question = record.operations[operation].request
         var response = Model.Response.error(header.error.rawValue)
         if header.error == .ok {
@@ -202,14 +223,16 @@ struct WireWitness: Sendable {
         guard let key = WireForm.watch(asked.request) else { return }
         var isExistence = false
         if header.error != .ok {
-            guard case .exists = asked.request, header.error == .noNode else { return }
+            guard asked.request.operation == .exists, header.error == .noNode else { return }
             isExistence = true
         }
         let number = record.watch(key, session: session, setAt: header.zxid, moment: world.moment())
-        armed.append(Armed(number: number, key: key, isExistence: isExistence))
+        let isEarly = if case .watchEarly = asked.request { true } else { false }
+        armed.append(Armed(number: number, key: key, isExistence: isExistence, isEarly: isEarly))
     }
 
-    private mutating func fired(_ event: WatcherEvent, _ world: inout World) {
+    private mutating func fired(_ event: WatcherEvent, at zxid: Zxid, _ world: inout World) {
+        guard event.type & EarlyRelease.eventFlag == 0 else { return announced(event.path.text, at: zxid, &world) }
         let (path, kind) = (event.path.text, WatchEvent.Kind(rawValue: event.type))
         func concerns(_ key: TreeWatchKey) -> Bool {
             key.path == path
@@ -217,5 +240,16 @@ struct WireWitness: Sendable {
         }
         for watch in armed where concerns(watch.key) { record.fire(watch.number, moment: world.moment()) }
         armed.removeAll { concerns($0.key) }
+    }
+
+    /// An announcement may precede a change that is never committed, so the judge of watches does not see it.
+    private mutating func announced(_ path: String, at zxid: Zxid, _ world: inout World) {
+        world.note("hears of the release of \(path) at \(zxid)")
+        for watch in armed where watch.isEarly && watch.key.path == path {
+            record.announce(watch: watch.number, moment: world.moment())
+        }
+        armed.removeAll { $0.isEarly && $0.key.path == path }
+        announcedAt = max(announcedAt, zxid)
+        world.invitesFault = true
     }
 }

@@ -10,6 +10,8 @@ struct EndedScope: Sendable {
     let token: Zxid
     /// The newest state that the client had seen when the body began, without and with the bytes that arrived last.
     let seen: (before: Zxid, after: Zxid)
+    /// The ``World/moment()`` at which the body began.
+    let began: UInt64
     /// Whether the hold reported `isHeld` at the end of the body.
     let wasHeld: Bool
     /// The last zxid that the ensemble had committed at the end of the body, which no process knows.
@@ -128,6 +130,7 @@ struct ScopeWorkload: Sendable {
     /// The body of a scope. It returns normally even if it is cancelled, like work that has just finished.
     private func body(_ hold: Hold, _ ticket: Ticket, resources: [String]? = nil, isShared: Bool? = nil) async {
         let seen = (program.runtime.witness.seenBefore, program.runtime.witness.seen)
+        let began = program.moment()
         if play.scenario.removesNodes {
             // A holder whose node is removed believes in its hold until the watch fires. Only the holders of scopes are
             // told of a removal.
@@ -140,7 +143,7 @@ struct ScopeWorkload: Sendable {
         ticket.number = program.journal.scopes.count
         program.journal.scopes.append(
             .init(
-                nodes: hold.nodes.map(\.path), token: hold.token.zxid, seen: seen, wasHeld: hold.isHeld,
+                nodes: hold.nodes.map(\.path), token: hold.token.zxid, seen: seen, began: began, wasHeld: hold.isHeld,
                 committed: program.lastCommitted, connection: program.runtime.witness.connection,
                 time: program.runtime.now))
     }

@@ -9,7 +9,8 @@ import Testing
     private static let quick: [RecipeBug] = [
         .watchesFirst, .takesEventForGrant, .sleepsOn, .takesLeaseTooMany, .readsPastWriters, .looksAtOneLock,
         .writesBlindly, .finishesBlindly, .countsItselfTwice, .forgetsDelay, .readsWithoutWatch, .takesRepetitionForNew,
-        .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone, .forgesReceipt,
+        .forgetsMissedTimes, .votesLate, .looksOnce, .takesWakingForDone, .forgesReceipt, .announcesAheadOfWrite,
+        .announcesOutOfTurn,
     ]
     /// Seed 1 finds most bugs. For the others, the search begins at a seed that finds them, which only saves time.
     private static let firstSeeds: [RecipeBug: UInt64] = [.takesRepetitionForNew: 35, .votesLate: 6, .forgetsDelay: 5]

@@ -69,7 +69,7 @@ import Testing
         let run = try Self.run(.lock, clients: 2, actors: waiters / 2)
         let clients = run.clients.compactMap(\.self)
         let grants = clients.reduce(0) { $0 + $1.grants }
-        let told = clients.reduce(0) { sum, client in sum + client.record.watches.count { $0.firedMoment != nil } }
+        let told = clients.reduce(0) { sum, client in sum + client.record.watches.count(where: \.hasWoken) }
         #expect(grants > 15)
         #expect(told <= grants * 2)
         #expect(told > grants / 2)

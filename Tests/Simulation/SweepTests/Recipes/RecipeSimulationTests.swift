@@ -49,6 +49,13 @@ import Testing
         #expect(hasReplacedSession)
     }
 
+    @Test("A lock keeps its guarantees when a release is lost after the next holder has begun")
+    func lostReleases() {
+        let report = RecipeSweep.recipes(.handOvers, families: [.lock, .readWrite]).run(1...16)
+        #expect(report.failures.isEmpty, "simulate --recipes lock,readWrite --profile hand-overs --seeds 16")
+        #expect(report.tallies["early grants after a lost release", default: 0] > 0, "\(report.tallies)")
+    }
+
     @Test("Without fencing, a stalled lock holder writes after a newer holder; with fencing, its write is refused")
     func stalledHolders() {
         let report = RecipeSweep.recipes(.everything, families: [.lock], safetyMilliseconds: 3_000).run(5...8)

@@ -46,6 +46,7 @@ SWEEPS = {
     "--profile physics": 1000,
     "--specification --profile slow-disks": 500,
     "--recipes --profile faults": 100,
+    "--recipes lock,readWrite,delayedLock,changingLock --profile hand-overs": 500,
     "--recipes subtreeMirror --profile faults": 20,
     "--recipes settingTrials --profile faults": 20,
     "--services": 125,
@@ -171,6 +172,9 @@ STAGES = [
     ], needs=["release"]),
     Stage("overload", "deep", "recipes keep their throughput under overload, with many readers and with new keys", [
         f"{INTEROP} Tests/Interop/run overload many-readers new-keys",
+    ], needs=["release"]),
+    Stage("hand-over", "deep", "no addition under a contended lock is lost while the leader is killed 100 times", [
+        f"{INTEROP} Tests/Interop/run --no-skips hand-over",
     ], needs=["release"]),
     Stage("job-outage", "deep", "an outage of ten minutes makes no dead letter, and retries begin on time", [
         f"{INTEROP} Tests/Interop/run job-outage job-retry",

@@ -22,7 +22,8 @@ class Comparison(NamedTuple):
 GROUPS = {
     "Rate (longer is better)": [
         Comparison("Taking and releasing a free lock", "recipes", "lock", "Curator"),
-        Comparison("Passing a lock among 32 clients", "recipes", "handoff-32", "Curator"),
+        Comparison("Passing a lock among 32 clients", "hand-over", "handoff-32", "Curator"),
+        Comparison("The same, with 2 ms simulated per sync", "slow-syncs", "handoff-32", "Curator"),
         Comparison("Writes, one at a time", "three", "set-1x1", "Apache"),
         Comparison("Writes, 512 in flight", "three", "set-8x64", "Apache"),
     ],

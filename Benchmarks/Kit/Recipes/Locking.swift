@@ -38,7 +38,7 @@ extension RecipeMeasurement {
             },
         ] + [8, 32, 128].map { handoffs($0) } + [tasks(1_000)]
 
-    static let crowdedLocks = [handoffs(1_000), tasks(10_000), newKeys]
+    static let crowdedLocks = [handoffs(1_000), tasks(10_000), newKeys, lockedAdditions]
 
     private static let newKeys = RecipeMeasurement(name: "new-keys-32", text: "lock-per-key by 32 tasks of one client")
     {

@@ -28,7 +28,7 @@ MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "pe
            "production.page",
            "takeovers.stopped_leader", "takeovers.dead_holder", "embedded.checks", "stability.checks",
            "load.overload", "load.many_readers", "load.new_keys", "load.job_outage", "load.retries",
-           "load.soak")
+           "load.hand_over", "load.soak")
 
 
 class Check(typing.NamedTuple):

@@ -18,7 +18,7 @@ struct PlantedTable {
     /// bug, all runs are searched, and the table shows the new number.
     private static let knownRuns: [String: UInt64] = [
         "takesFailedSyncForDone": 268, "electsTheStale": 72, "overstaysLease": 247, "votesWithEmptyDisk": 48,
-        "revivesSessions": 95, "removesByName": 43, "closesBeforeRepairs": 132, "countsRefusals": 7,
+        "revivesSessions": 95, "removesByName": 43, "closesBeforeRepairs": 268, "countsRefusals": 7,
         "handsOnGaps": 719, "keepsAfterMissedMoves": 34,
     ]
     /// The known runs with `--services`, where a bug can have the same name as one of the cluster's.

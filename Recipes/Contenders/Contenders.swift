@@ -45,7 +45,7 @@ public struct Contenders: Sendable {
 
     private func list(_ limit: Int, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> [Contender] {
         let children = try await client.childrenIfPresent(of: path)
-        let names = children.compactMap(ContenderName.init).sorted()
+        let names = HoldRegistry.shared.unfinished(among: children, at: path, of: client).sorted()
         // kazoo, whose names lack this prefix, ignores lock delays.
         let isDelayed = names.first?.text.hasPrefix("_c_") == true && !HoldMarker.orphans(among: children).isEmpty
         var contenders: [Contender] = []

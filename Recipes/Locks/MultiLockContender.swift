@@ -145,7 +145,7 @@ final class MultiLockContender {
 
     private func isTaken(_ queues: Listings) -> Bool {
         zip(members, queues.names).contains { member, names in
-            names.contains { ContenderName($0).map { !(member.kind.isShared && $0.isShared) } ?? false }
+            HoldRegistry.shared.isTaken(names, at: member.path, of: client, shared: member.kind.isShared)
         }
     }
 

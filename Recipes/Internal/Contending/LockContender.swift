@@ -102,7 +102,7 @@ class LockContender {
 
     private func isTaken() async throws(ZooKeeperError) -> Bool {
         do throws(ZooKeeperError) {
-            return try await list(for: nil).contains { ContenderName($0).map { !(isShared && $0.isShared) } ?? false }
+            return HoldRegistry.shared.isTaken(try await list(for: nil), at: attempt.path, of: client, shared: isShared)
         } catch let error where error.code == .noNode {
             return false
         }

@@ -47,7 +47,7 @@ extension Hold {
                 Task.detached(executorPreference: executor) { bodies.cancel() }
             }
         }
-        let result = await scopes.bodies.run {
+        let result = await scopes.bodies.run(isImmediate: !isNested) {
             try await reportingOverrun {
                 guard let ticket else { return try await body() }
                 return try await ticket.run(body)

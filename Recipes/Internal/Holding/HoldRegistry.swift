@@ -74,6 +74,28 @@ final class HoldRegistry: Sendable {
         return holders.exclusive.contains(where: \.isValid) || holders.shared.values.contains(where: \.isValid)
     }
 
+    /// Returns the contenders in a listing of `path`, without those that a valid hold of `client` proves to have
+    /// finished. A listing still contains them while their release is not committed.
+    func unfinished(among children: [String], at path: String, of client: ZooKeeperClient) -> [ContenderName] {
+        let names = children.compactMap(ContenderName.init)
+        let place = Place(client: ObjectIdentifier(client), path: NodeName(path))
+        guard let holders = holds.withLock({ $0[place] }) else { return names }
+        let nodes = (holders.exclusive + holders.shared.values).filter(\.isValid).flatMap(\.nodes)
+        let held = Set(nodes.map { NodeName(ofNodeAt: $0.path) })
+        guard let own = names.filter({ held.contains(NodeName($0.text)) }).min(),
+            let last = names.filter({ $0.sequence < own.sequence && !($0.isShared && own.isShared) }).max()
+        else { return names }
+        return names.filter { $0.sequence > last.sequence }
+    }
+
+    /// Whether a listing of `path` has a contender for which a new one of `client` would have to wait.
+    func isTaken(_ children: [String], at path: String, of client: ZooKeeperClient, shared isShared: Bool) -> Bool {
+        guard children.contains(where: { ContenderName($0).map { !(isShared && $0.isShared) } ?? false }) else {
+            return false
+        }
+        return !isShared || !unfinished(among: children, at: path, of: client).allSatisfy(\.isShared)
+    }
+
     private func place(of node: HeldNode, _ hold: Hold) -> Place {
         Place(client: ObjectIdentifier(hold.client), path: NodeName(node.parent))
     }

@@ -11,8 +11,7 @@ final class RunningBodies: Sendable {
         private let mutex = Mutex(())
         private var task: UnsafeCurrentTask?
 
-        /// Must be called in the body's task.
-        init() { withUnsafeCurrentTask { task = $0 } }
+        init(task: UnsafeCurrentTask?) { self.task = task }
 
         func cancel() { mutex.withLock { _ in task?.cancel() } }
         func end() { mutex.withLock { _ in task = nil } }
@@ -22,7 +21,10 @@ final class RunningBodies: Sendable {
     private let state = Mutex<(bodies: [Body], isCancelled: Bool)>(([], false))
 
     /// Runs `body` with the caller's isolation, and waits for it to end.
-    func run<R, Failure: Error>(_ body: () async throws(Failure) -> R) async -> Result<R, Failure> {
+    ///
+    /// - Parameter isImmediate: whether `body` starts on the caller's thread. A call that has not waited for anything
+    ///   must pass `false`, or a loop of such calls would keep the thread from the task that reports a lost hold.
+    func run<R, Failure: Error>(isImmediate: Bool, _ body: () async throws(Failure) -> R) async -> Result<R, Failure> {
         await BorrowedClosure.lend(body) { body in
             let child: @Sendable () async -> Void = {
                 let running = self.begin()
@@ -30,8 +32,8 @@ final class RunningBodies: Sendable {
                 self.end(running)
             }
             await withTaskGroup(of: Void.self) { group in
-                if #available(macOS 26, *) {
-                    group.addImmediateTask { await child() }
+                if #available(macOS 26, *), isImmediate {
+                    group.addImmediateTask(operation: { await child() })
                 } else {
                     group.addTask { await child() }
                 }
@@ -48,8 +50,9 @@ final class RunningBodies: Sendable {
         for body in bodies { body.cancel() }
     }
 
+    /// Must be called in the body's task.
     private func begin() -> Body {
-        let body = Body()
+        let body = withUnsafeCurrentTask(body: Body.init)
         let isCancelled = state.withLock { state in
             state.bodies.append(body)
             return state.isCancelled

@@ -38,7 +38,8 @@ struct EnclosingHolds: Sendable {
     ) async throws {
         guard let above = EnclosingHolds(context.environment) else { return }
         let queue = try await contenders()
-        guard let holder = queue.first(where: { $0.isHolder && above.contains($0) }) else { return }
+        // An enclosing process holds even if it is not listed first, because its predecessor's release can be lost.
+        guard let holder = queue.first(where: above.contains) else { return }
         // A nested reader can share the lock with the enclosing reader, unless a writer is already waiting between
         // them.
         if isShared, holder.isShared, queue.allSatisfy(\.isShared) { return }

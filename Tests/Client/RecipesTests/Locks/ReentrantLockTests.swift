@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
+import Synchronization
 import TestLanes
 import Testing
 import VirtualTime
@@ -112,6 +113,24 @@ struct ReentrantLockTests {
             goOn.fire(())
             #expect(try await task.value?.value == true)
             #expect(try await lock.contenders().isEmpty)
+        }
+    }
+}
+
+@Suite("Reentrant locks on one thread", .virtualOnly)
+struct ReentrantLoopTests {
+    @Test("A loop of nested scopes lets other tasks run on its thread")
+    func nestedLoop() async throws {
+        try await Live.run { live in
+            let lock = DistributedLock(try await live.connect(), at: live.path, isReentrant: true)
+            try await lock.withLock { _ in
+                let hasRun = Mutex(false)
+                await withTaskGroup(of: Void.self) { group in
+                    group.addTask { hasRun.withLock { $0 = true } }
+                    for _ in 0..<1000 where !hasRun.withLock({ $0 }) { try? await lock.withLock { _ in } }
+                    #expect(hasRun.withLock { $0 })
+                }
+            }
         }
     }
 }

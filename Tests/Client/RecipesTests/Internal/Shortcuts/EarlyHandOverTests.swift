@@ -67,6 +67,24 @@ struct EarlyHandOverTests {
         }
     }
 
+    @Test("The next holder does not find its predecessor among the contenders")
+    func listing() async throws {
+        try await Live.run { live in
+            let clients = [try await live.connect(), try await live.connect(), try await live.connect()]
+            let (holder, next) = try await line(.writerAndReader, clients, at: live.path)
+            let before = try await clients[0].children(of: live.path).names
+            await Pair.writerAndReader.release(holder)
+            let held = try await next.value
+            let registry = HoldRegistry.shared
+            #expect(registry.unfinished(among: before, at: live.path, of: clients[2]).map(\.isShared) == [true])
+            #expect(registry.unfinished(among: before, at: live.path, of: clients[0]).count == 2)
+            #expect(!registry.isTaken(before, at: live.path, of: clients[2], shared: true))
+            #expect(registry.isTaken(before, at: live.path, of: clients[2], shared: false))
+            #expect(registry.isTaken(before, at: live.path, of: clients[0], shared: true))
+            await Pair.writerAndReader.release(held)
+        }
+    }
+
     @Test("The next holder has seen a write that its predecessor sent before the release and did not wait for")
     func writeInFlight() async throws {
         try await Live.run { live in

@@ -13,12 +13,43 @@ struct DefaultFields: Sendable {
         tree.members == nil ? nil : ValueShape.of(value)?.fields(of: tree)
     }
 
-    /// Returns a document in which each missing field has the value that `filler` derives from its default. A complete
-    /// document without comments, or one that is not JSON, is returned unchanged.
-    func complete(_ bytes: [UInt8], parsed: JSONDocument?, with filler: (JSONTree) -> JSONTree) -> [UInt8] {
-        guard let parsed else { return bytes }
-        let completed = complete(parsed.tree, with: filler)
-        return completed == parsed.tree && !parsed.hasComments ? bytes : completed.bytes
+    /// Returns a document in which each missing field is `null`. A complete document, or one that is not JSON, is
+    /// returned unchanged.
+    func completeWithNulls(_ bytes: [UInt8]) -> [UInt8] {
+        // The caller needs no reason why the bytes are not JSON.
+        guard let document = try? JSONDocument(bytes), document.hasComments || !gaps(in: document).isEmpty else {
+            return bytes
+        }
+        return complete(document.tree()) { _ in .null }.bytes
+    }
+
+    /// Returns a stored document with the default of each missing field, and without comments.
+    func complete(stored bytes: [UInt8], parsed document: JSONDocument) -> [UInt8] {
+        guard !document.hasComments else { return complete(document.tree()) { $0 }.bytes }
+        let gaps = gaps(in: document)
+        guard !gaps.isEmpty else { return bytes }
+        // Inserting the fields into the text saves building and writing the tree of a large document.
+        var (completed, copied) = ([UInt8](), 0)
+        for (index, fields) in gaps {
+            let object = document.tokens[index]
+            completed += document.text[copied...object.source.lowerBound]
+            completed += JSONTree.object(fields).bytes.dropFirst().dropLast()
+            if object.end > index + 1 { completed += ",".utf8 }
+            copied = object.source.lowerBound + 1
+        }
+        return completed + document.text[copied..<document.tokens[0].source.upperBound]
+    }
+
+    /// Returns the missing fields of each object that lacks some, in the order of the document.
+    private func gaps(in document: JSONDocument, at index: Int = 0) -> [(index: Int, fields: JSONTree.Members)] {
+        guard document.tokens[index].kind == .object, !own.isEmpty || !nested.isEmpty else { return [] }
+        var (missing, inner) = (own, [(index: Int, fields: JSONTree.Members)]())
+        for key in document.entries(of: index) {
+            let name = document.bytes(at: key)
+            missing[name] = nil
+            inner += nested[name]?.gaps(in: document, at: key + 1) ?? []
+        }
+        return missing.isEmpty ? inner : [(index, missing)] + inner
     }
 
     func complete(_ tree: JSONTree, with filler: (JSONTree) -> JSONTree) -> JSONTree {

@@ -18,7 +18,7 @@ private final class SettingRead: Sendable {
         self.inspect = inspect
         // The type's decoder reports a document that is not JSON.
         (document, self.defaults) = (defaults == nil ? nil : try? JSONDocument(stored), defaults)
-        completed = defaults?.complete(stored, parsed: document) { $0 } ?? stored
+        completed = document.flatMap { defaults?.complete(stored: stored, parsed: $0) } ?? stored
     }
 }
 
@@ -35,7 +35,7 @@ extension ValueCoding where Value: Codable & Sendable {
             // `JSONDecoder` also accepts deeper nesting, and malformed values that the type does not read.
             do { return try json.read(bytes) } catch { throw Swift.DecodingError(refusal) }
         }
-        let decoder = TreeDecoder(document.tree, defaults: search?.defaults)
+        let decoder = TreeDecoder(document, defaults: search?.defaults)
         let value = try decoder.value(Value.self)
         search?.inspect(document, decoder)
         return value

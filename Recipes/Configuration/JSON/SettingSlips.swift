@@ -33,7 +33,7 @@ struct SettingSlips {
     /// Compares a document with `known`, the encoding of its value, for a type that uses a decoder of its own.
     init(_ document: JSONDocument, writtenAgainAs known: JSONTree, defaults: DefaultFields) {
         self.document = document
-        visit(document.tree, known, defaults, at: [])
+        visit(document.tree(), known, defaults, at: [])
     }
 
     /// The text of the warning, which quotes no value; `nil` if there is no slip.
@@ -78,15 +78,25 @@ struct SettingSlips {
     }
 
     private mutating func visit(_ decoder: TreeDecoder) {
-        for element in decoder.elements { visit(element) }
-        guard let members = decoder.tree.members else { return }
-        for (key, member) in decoder.members where member.tree.members != nil || !member.elements.isEmpty {
-            if members[key] != nil { visit(member) }
+        var hasUnread = false
+        for entry in decoder.entries {
+            if let inner = entry.decoder { visit(inner) }
+            hasUnread = hasUnread || !entry.isRead
         }
         guard decoder.hasFields else { return }
-        let defaults = decoder.defaults
-        let missing = decoder.absentKeys + (defaults == nil ? [] : decoder.members.keys.filter { members[$0] == nil })
-        compare(members, lacking: missing, defaults, isField: { decoder.members[$0] != nil }) {
+        let document = document
+        let key = { (entry: TreeDecoder.Entry) in document.bytes(at: entry.index - 1) }
+        if let repeated = document.repetition?.key,
+            decoder.entries.contains(where: { $0.isRead && key($0) == repeated })
+        {
+            repeatsField = true
+        }
+        guard hasUnread || !decoder.absentKeys.isEmpty else { return }
+        let unread = decoder.entries.filter { !$0.isRead }.compactMap { entry in
+            // A type may write a constant that it never reads.
+            decoder.defaults?.own[key(entry)].map { $0 == document.tree(at: entry.index) } == true ? nil : key(entry)
+        }
+        note(missing: decoder.absentKeys.map { Array($0.utf8) }, unread: unread, decoder.defaults) {
             CodingErrorText.text(of: decoder.codingPath)
         }
     }
@@ -98,19 +108,17 @@ struct SettingSlips {
             if let value = members[key], let known = written[key] { visit(value, known, nested, at: path + [name]) }
         }
         guard !defaults.own.isEmpty else { return }
-        let missing = written.keys.filter { members[$0] == nil }
-        compare(members, lacking: missing, defaults, isField: { written[$0] != nil || members[$0] == .null }) {
+        let isField = { (key: [UInt8]) in written[key] != nil || members[key] == .null }
+        if let repeated = document.repetition?.key, isField(repeated) { repeatsField = true }
+        let unread = members.compactMap { isField($0) || defaults.own[$0] == $1 ? nil : $0 }
+        note(missing: written.keys.filter { members[$0] == nil }, unread: unread, defaults) {
             path.joined(separator: ".")
         }
     }
 
-    private mutating func compare(
-        _ members: JSONTree.Members, lacking missing: [[UInt8]], _ defaults: DefaultFields?, isField: ([UInt8]) -> Bool,
-        at path: @escaping () -> String
+    private mutating func note(
+        missing: [[UInt8]], unread: [[UInt8]], _ defaults: DefaultFields?, at path: @escaping () -> String
     ) {
-        if let repeated = document.repetition?.key, isField(repeated) { repeatsField = true }
-        // A type may write a constant that it never reads.
-        let unread = members.compactMap { isField($0) || defaults?.own[$0] == $1 ? nil : $0 }
         let supplied = missing.filter { defaults?.own[$0] != nil }
         let gap = Gap(missing: missing, supplied: supplied, unread: unread.sorted { $0.lexicographicallyPrecedes($1) })
         if !missing.isEmpty || !unread.isEmpty { gaps[gap, default: []].append(path) }

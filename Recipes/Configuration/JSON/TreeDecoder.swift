@@ -3,51 +3,83 @@ import ConclaveCore
 
 /// Decodes a type from parsed JSON, and records what the type's decoder asks for.
 ///
-/// Each JSON value that the type reads gets a decoder of its own. Afterwards, these decoders show which keys were
+/// Each object and list that the type reads gets a decoder of its own. Afterwards, these decoders show which keys were
 /// missing or unread (``SettingSlips``). A missing field that the type asks for by name comes from the defaults. The
 /// decoders throw the same cases of `DecodingError` as `JSONDecoder`, but always with
 /// the field and the expected type.
 final class TreeDecoder: Decoder {
-    let tree: JSONTree
+    /// A member of the object, or an element of the list.
+    struct Entry {
+        /// The index of the value's token. A member's key precedes it.
+        let index: Int
+        var isRead = false
+        /// The value's decoder. Plain values such as numbers are read without one.
+        var decoder: TreeDecoder?
+    }
+
+    let document: JSONDocument
+    /// The index of the value's token in the document.
+    let index: Int
     let codingPath: [any CodingKey]
     let defaults: DefaultFields?
-    /// The decoders of the members that the type has asked for.
-    private(set) var members: [[UInt8]: TreeDecoder] = [:]
-    /// The keys that the type has asked for in vain.
-    private(set) var absentKeys: [[UInt8]] = []
-    /// The decoders of the elements that the type has asked for.
-    private(set) var elements: [TreeDecoder] = []
+    private(set) var entries: [Entry]
+    /// The keys that the type has asked for although the object lacks them, whether or not they have a default.
+    private(set) var absentKeys: [String] = []
     /// Whether the type has opened the object at all, with a fixed set of keys, and to list the keys that are present.
     fileprivate var access = (isOpened: false, hasFixedKeys: false, listsKeys: false)
-    private var expectedType: (any Decodable.Type)?
+    fileprivate var expectedType: (any Decodable.Type)?
+    /// The entry at which the search for a key begins, because types mostly ask for the keys in the stored order.
+    private var cursor = 0
+    /// The entries by their keys, once a large object has been asked for a key out of order.
+    private var places: [NodeName: Int]?
 
-    init(_ tree: JSONTree, at codingPath: [any CodingKey] = [], defaults: DefaultFields? = nil) {
-        (self.tree, self.codingPath, self.defaults) = (tree, codingPath, defaults)
+    /// The keys of a larger object are looked up in a dictionary, instead of being compared one by one.
+    private static let comparedKeys = 16
+
+    init(
+        _ document: JSONDocument, index: Int = 0, at codingPath: [any CodingKey] = [], defaults: DefaultFields? = nil
+    ) {
+        (self.document, self.index, self.codingPath, self.defaults) = (document, index, codingPath, defaults)
+        let keyTokens = document.tokens[index].kind == .object ? 1 : 0
+        entries =
+            document.tokens[index].end > index + 1
+            ? document.entries(of: index).map { Entry(index: $0 + keyTokens) } : []
     }
+
+    /// Creates a decoder for a value that is not stored.
+    fileprivate convenience init(_ tree: JSONTree, at codingPath: [any CodingKey], defaults: DefaultFields? = nil) {
+        guard let document = try? JSONDocument(tree.bytes) else {
+            preconditionFailure("a JSON tree was written in a form that cannot be parsed")
+        }
+        self.init(document, at: codingPath, defaults: defaults)
+    }
+
+    var kind: JSONDocument.Token.Kind { document.tokens[index].kind }
+    /// The value as a tree. Cost: O(n).
+    var tree: JSONTree { document.tree(at: index) }
 
     /// Whether the type has read the keys as fields, and not as data like those of a dictionary.
     var hasFields: Bool { access.isOpened && (access.hasFixedKeys || !access.listsKeys) }
 
     /// Returns the keys that lead to each field that the type has not asked for. Positions in lists are left out.
     func unreadPaths(below path: [[UInt8]] = []) -> Set<[[UInt8]]> {
-        var paths = Set(elements.flatMap { $0.unreadPaths(below: path) })
-        for (key, _) in tree.members ?? [:] {
-            paths.formUnion(members[key]?.unreadPaths(below: path + [key]) ?? (hasFields ? [path + [key]] : []))
+        entries.reduce(into: []) { paths, entry in
+            let inner = kind == .object ? path + [document.bytes(at: entry.index - 1)] : path
+            paths.formUnion(entry.decoder?.unreadPaths(below: inner) ?? (hasFields && !entry.isRead ? [inner] : []))
         }
-        return paths
     }
 
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {
-        guard tree.members != nil else { throw mismatch(expectedType ?? Key.self) }
+        guard kind == .object else { throw mismatch(expectedType ?? Key.self) }
         (access.isOpened, access.hasFixedKeys) = (true, access.hasFixedKeys || Key.isFixed)
         return KeyedDecodingContainer(Members(decoder: self))
     }
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        guard let all = tree.elements else { throw mismatch(expectedType ?? [Any].self) }
-        return Elements(decoder: self, all: all)
+        guard kind == .array else { throw mismatch(expectedType ?? [Any].self) }
+        return Elements(decoder: self)
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { SingleValue(decoder: self) }
@@ -67,7 +99,7 @@ final class TreeDecoder: Decoder {
     /// Returns the error for a JSON value of the wrong kind.
     func mismatch(_ type: Any.Type, requiring requirement: String? = nil) -> Swift.DecodingError {
         let context = context(requiring: requirement ?? "of the type \(type)")
-        return tree == .null ? .valueNotFound(type, context) : .typeMismatch(type, context)
+        return document.isNull(at: index) ? .valueNotFound(type, context) : .typeMismatch(type, context)
     }
 
     func context(requiring requirement: String, _ description: String? = nil) -> Swift.DecodingError.Context {
@@ -76,23 +108,62 @@ final class TreeDecoder: Decoder {
             underlyingError: CodingErrorText.Requirement(requirement))
     }
 
-    fileprivate func member(_ key: any CodingKey) -> TreeDecoder? {
-        let name = Array(key.stringValue.utf8)
-        if let known = members[name] { return known }
-        guard let value = tree.members?[name] ?? defaults?.own[name] else {
-            absentKeys.append(name)
+    /// Returns the place of the entry with a key, and records that the type has asked for the key.
+    fileprivate func find(_ name: String) -> Int? {
+        guard let place = place(of: name) else {
+            if absentKeys.last != name { absentKeys.append(name) }
             return nil
         }
-        let member = TreeDecoder(value, at: codingPath + [key], defaults: defaults?.nested[name])
-        members[name] = member
-        return member
+        (cursor, entries[place].isRead) = (place, true)
+        return place
     }
 
-    fileprivate func element(_ value: JSONTree, at index: Int) -> TreeDecoder {
-        if index == elements.count { elements.append(TreeDecoder(value, at: codingPath + [PlainKey(intValue: index)])) }
-        return elements[index]
+    private func place(of name: String) -> Int? {
+        let (count, isLarge) = (entries.count, entries.count > Self.comparedKeys)
+        var text = name
+        let near = text.withUTF8 { bytes -> Int? in
+            for step in 0..<(isLarge ? 2 : count) {
+                let place = cursor + step < count ? cursor + step : cursor + step - count
+                let key = document.tokens[entries[place].index - 1].content
+                if key.count == bytes.count,
+                    bytes.indices.allSatisfy({ bytes[$0] == document.text[key.lowerBound + $0] })
+                {
+                    return place
+                }
+            }
+            return nil
+        }
+        guard near == nil, isLarge else { return near }
+        if places == nil {
+            let names = entries.map { NodeName(document.string(at: $0.index - 1)) }
+            places = Dictionary(zip(names, 0...)) { first, _ in first }
+        }
+        return places?[NodeName(name)]
+    }
+
+    /// Returns the decoder of a stored member, or else of its default.
+    fileprivate func member(_ key: any CodingKey) -> TreeDecoder? {
+        let name = defaults == nil ? [] : Array(key.stringValue.utf8)
+        if let place = find(key.stringValue) { return decoder(at: place, key, defaults?.nested[name]) }
+        return defaults?.own[name].map { TreeDecoder($0, at: codingPath + [key], defaults: defaults?.nested[name]) }
+    }
+
+    fileprivate func decoder(at place: Int, _ key: any CodingKey, _ defaults: DefaultFields? = nil) -> TreeDecoder {
+        if let known = entries[place].decoder { return known }
+        var path: [any CodingKey] = []
+        path.reserveCapacity(codingPath.count + 1)
+        path += codingPath
+        path.append(key)
+        let new = TreeDecoder(document, index: entries[place].index, at: path, defaults: defaults)
+        entries[place].decoder = new
+        return new
     }
 }
+
+/// A type whose value does not depend on the order in which it reads its keys.
+private protocol Unordered {}
+
+extension Dictionary: Unordered {}
 
 extension CodingKey {
     /// Whether this type accepts only certain names, as a struct's keys do. A dictionary's key type accepts any string.
@@ -116,7 +187,7 @@ private struct SingleValue: SingleValueDecodingContainer {
     let decoder: TreeDecoder
     var codingPath: [any CodingKey] { decoder.codingPath }
 
-    func decodeNil() -> Bool { decoder.tree == .null }
+    func decodeNil() -> Bool { decoder.document.isNull(at: decoder.index) }
     func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try decoder.value(type) }
     func decode(_ type: Int128.Type) throws -> Int128 { try decoder.value(type) }
     func decode(_ type: UInt128.Type) throws -> UInt128 { try decoder.value(type) }
@@ -130,13 +201,27 @@ private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
         // A dictionary or an enum sees only the stored keys. A type with fixed keys sees its defaults too, except for a
         // single one in its own list of keys, which is how an enum looks.
         let fields = decoder.defaults.flatMap { $0.hasFixedKeys && ($0.own.count > 1 || !Key.isFixed) ? $0 : nil }
-        let tree = fields?.complete(decoder.tree) { $0 } ?? decoder.tree
-        return tree.sortedMembers.compactMap { Key(stringValue: $0.key.keyText) }
+        let stored = decoder.entries.map { decoder.document.string(at: $0.index - 1) }
+        let all = fields.map { Set(names: stored + $0.own.keys.map(\.keyText)).map(\.text) } ?? stored
+        // A dictionary forgets the order, and is faster if it asks for its keys as they are stored.
+        let names = fields == nil && decoder.expectedType is any Unordered.Type ? all : all.inByteOrder()
+        return names.compactMap { Key(stringValue: $0) }
     }
 
-    func contains(_ key: Key) -> Bool { decoder.member(key) != nil }
-    func decodeNil(forKey key: Key) throws -> Bool { try member(key).tree == .null }
-    func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value { try member(key).value(type) }
+    func contains(_ key: Key) -> Bool {
+        let name = key.stringValue
+        return decoder.find(name) != nil || decoder.defaults?.own[Array(name.utf8)] != nil
+    }
+    func decodeNil(forKey key: Key) throws -> Bool {
+        guard let place = decoder.find(key.stringValue) else { return try member(key).tree == .null }
+        return decoder.document.isNull(at: decoder.entries[place].index)
+    }
+    func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
+        let plain = decoder.find(key.stringValue).flatMap {
+            decoder.document.plain(type, at: decoder.entries[$0].index)
+        }
+        return try plain ?? member(key).value(type)
+    }
     func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try member(key).value(type) }
     func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 { try member(key).value(type) }
     func nestedContainer<Nested: CodingKey>(
@@ -161,18 +246,23 @@ private struct Members<Key: CodingKey>: KeyedDecodingContainerProtocol {
 
 private struct Elements: UnkeyedDecodingContainer {
     let decoder: TreeDecoder
-    let all: [JSONTree]
     var currentIndex = 0
     var codingPath: [any CodingKey] { decoder.codingPath }
-    var count: Int? { all.count }
-    var isAtEnd: Bool { currentIndex == all.count }
+    var count: Int? { decoder.entries.count }
+    var isAtEnd: Bool { currentIndex == decoder.entries.count }
 
     mutating func decodeNil() throws -> Bool {
-        let isNull = try take { $0.tree == .null }
+        let isNull = try take { $0.document.isNull(at: $0.index) }
         if !isNull { currentIndex -= 1 }
         return isNull
     }
-    mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try take { try $0.value(type) } }
+    mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        guard !isAtEnd, let value = decoder.document.plain(type, at: decoder.entries[currentIndex].index) else {
+            return try take { try $0.value(type) }
+        }
+        currentIndex += 1
+        return value
+    }
     mutating func decode(_ type: Int128.Type) throws -> Int128 { try take { try $0.value(type) } }
     mutating func decode(_ type: UInt128.Type) throws -> UInt128 { try take { try $0.value(type) } }
     mutating func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type) throws -> KeyedDecodingContainer<Nested>
@@ -189,7 +279,7 @@ private struct Elements: UnkeyedDecodingContainer {
         guard !isAtEnd else {
             throw TreeDecoder(.null, at: codingPath + [PlainKey(intValue: currentIndex)]).mismatch(Value.self)
         }
-        let value = try read(decoder.element(all[currentIndex], at: currentIndex))
+        let value = try read(decoder.decoder(at: currentIndex, PlainKey(intValue: currentIndex)))
         currentIndex += 1
         return value
     }

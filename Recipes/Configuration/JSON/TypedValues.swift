@@ -27,7 +27,7 @@ extension TreeDecoder {
         if type == Date.self { return try date() as? Value }
         if type == Duration.self { return try duration() as? Value }
         guard Self.isLeaf(type) else { return nil }
-        if let value = plainValue(type) { return value }
+        if let value = document.plain(type, at: index) { return value }
         do {
             return try JSONDecoder().decode(type, from: Data(tree.bytes))
         } catch Swift.DecodingError.dataCorrupted {
@@ -35,18 +35,6 @@ extension TreeDecoder {
         } catch {
             throw mismatch(type)
         }
-    }
-
-    /// Reads the most common values without the cost of a `JSONDecoder`.
-    private func plainValue<Value>(_ type: Value.Type) -> Value? {
-        if type == String.self { return tree.asString as? Value }
-        if type == URL.self { return tree.asString.flatMap { URL(string: $0) } as? Value }
-        guard let text = tree.asLiteral else { return nil }
-        if type == Float.self { return Float(text).flatMap { $0.isNormal ? $0 as? Value : nil } }
-        if type == Int.self { return Int(text) as? Value }
-        if type == Bool.self { return Bool(text) as? Value }
-        if type == Double.self { return Double(text).flatMap { $0.isNormal ? $0 as? Value : nil } }
-        return (type as? any FixedWidthInteger.Type)?.init(text) as? Value
     }
 
     private func date() throws -> Date {
@@ -65,6 +53,29 @@ extension TreeDecoder {
         if let duration = tree.asString.flatMap(Duration.init(typed:)) { return duration }
         throw mismatch(
             Duration.self, requiring: #"a Duration such as "30s", in quotes and with the unit ms, s, m, h or d"#)
+    }
+}
+
+extension JSONDocument {
+    func isNull(at index: Int) -> Bool {
+        tokens[index].kind == .literal && text[tokens[index].content.lowerBound] == UInt8(ascii: "n")
+    }
+
+    /// Reads the most common values without the cost of a decoder. Returns `nil` for all others, and for errors.
+    func plain<Value>(_ type: Value.Type, at index: Int) -> Value? {
+        switch tokens[index].kind {
+        case .array, .object: return nil
+        case .string:
+            if type == String.self { return string(at: index) as? Value }
+            return type == URL.self ? URL(string: string(at: index)).flatMap { $0 as? Value } : nil
+        case .literal:
+            let text = string(at: index)
+            if type == Int.self { return Int(text).flatMap { $0 as? Value } }
+            if type == Bool.self { return Bool(text).flatMap { $0 as? Value } }
+            if type == Double.self { return Double(text).flatMap { $0.isNormal || text == "0" ? $0 as? Value : nil } }
+            if type == Float.self { return Float(text).flatMap { $0.isNormal || text == "0" ? $0 as? Value : nil } }
+            return TreeDecoder.isLeaf(type) ? (type as? any FixedWidthInteger.Type)?.init(text) as? Value : nil
+        }
     }
 }
 

@@ -18,9 +18,7 @@ struct ValueCoding<Value>: Sendable {
     /// field is written as `null`.
     func bytes(_ value: Value) throws -> [UInt8] {
         let bytes = try write(value)
-        guard let filled = defaults?.complete(bytes, parsed: try? JSONDocument(bytes), with: { _ in .null }),
-            filled != bytes
-        else { return bytes }
+        guard let filled = defaults?.completeWithNulls(bytes), filled != bytes else { return bytes }
         // A hand-written map or enum has no fields, and its decoder says so by refusing the nulls.
         return (try? self.value(filled)) == nil && (try? self.value(bytes)) != nil ? bytes : filled
     }

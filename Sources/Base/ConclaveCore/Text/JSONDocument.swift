@@ -2,6 +2,13 @@
 ///
 /// The parser accepts `//` and `/* */` comments. Like `JSONDecoder`, it also accepts a byte order mark, UTF-16 and
 /// trailing commas, and takes the first of several members with the same key.
+///
+/// The result is a flat list of tokens, which a decoder can read without allocating anything for a value. A list or an
+/// object is followed by its contents, and a member is its key followed by its value:
+///
+/// ```
+/// {"a": [1, 2], "b": null}     object  "a"  array  1  2  "b"  null
+/// ```
 package struct JSONDocument: Sendable {
     /// The place and the reason of a refusal. The text quotes nothing from the document.
     package struct SyntaxError: Error, CustomStringConvertible {
@@ -10,19 +17,70 @@ package struct JSONDocument: Sendable {
         package let resemblesJSON: Bool
     }
 
+    /// A value, or the key of a member.
+    package struct Token: Sendable {
+        package enum Kind: Sendable { case literal, string, array, object }
+
+        package let kind: Kind
+        /// Where the token is written in ``JSONDocument/text``.
+        package let source: Range<Int>
+        /// Where the text has the token's content, which for a string is without quotes and escapes.
+        package let content: Range<Int>
+        /// The index of the first token after this one and its contents.
+        package let end: Int
+    }
+
     /// How deeply objects and lists may be nested.
     package static let depthLimit = 128
 
-    package let tree: JSONTree
+    /// The document in UTF-8, followed by the content of the strings that have escapes.
+    package let text: [UInt8]
+    /// The tokens, of which the first is the document's value. A member that repeats a key has none.
+    package let tokens: [Token]
     package let hasComments: Bool
     /// The first key that repeats an earlier key of its object, and its line and column.
     package let repetition: (key: [UInt8], place: String)?
 
     package init(_ document: [UInt8], depthLimit: Int = Self.depthLimit) throws(SyntaxError) {
-        var parser = Parser(Self.utf8(of: document) ?? document[...], depthLimit: depthLimit)
-        tree = try parser.document()
-        (hasComments, repetition) = (parser.hasComments, parser.repetition)
+        var parser = Parser(Self.utf8(of: document).map { Array($0) } ?? document, depthLimit: depthLimit)
+        try parser.document()
+        (text, tokens, hasComments, repetition) = (parser.text, parser.tokens, parser.hasComments, parser.repetition)
     }
+
+    /// Builds the tree of the value that begins at a token, by default of the whole document. Cost: O(n).
+    package func tree(at index: Int = 0) -> JSONTree {
+        let token = tokens[index]
+        switch token.kind {
+        case .literal: return .literal(bytes(at: index))
+        case .string:
+            let hasEscapes = token.content.lowerBound >= token.source.upperBound
+            return .string(bytes(at: index), .init(quoted: hasEscapes ? Array(text[token.source]) : nil))
+        case .array: return .array(entries(of: index).map { tree(at: $0) })
+        case .object:
+            let keys = entries(of: index)
+            var members = JSONTree.Members(minimumCapacity: keys.count)
+            for key in keys { members[bytes(at: key)] = tree(at: key + 1) }
+            return .object(members)
+        }
+    }
+
+    /// Returns the indices of a list's elements, or of an object's keys. Each key is followed by its value.
+    package func entries(of index: Int) -> [Int] {
+        let (keyTokens, end) = (tokens[index].kind == .object ? 1 : 0, tokens[index].end)
+        var (entries, next) = ([Int](), index + 1)
+        entries.reserveCapacity(min(end - next, 8))
+        while next < end {
+            entries.append(next)
+            next = tokens[next + keyTokens].end
+        }
+        return entries
+    }
+
+    /// The content of a string, or the text of a literal.
+    package func bytes(at index: Int) -> [UInt8] { Array(text[tokens[index].content]) }
+
+    /// The same as ``bytes(at:)``, as text.
+    package func string(at index: Int) -> String { String(decoding: text[tokens[index].content], as: UTF8.self) }
 
     /// Returns a document as UTF-8 without a byte order mark. JSON begins with an ASCII character, so a zero among the
     /// first two bytes reveals UTF-16.
@@ -42,29 +100,42 @@ package struct JSONDocument: Sendable {
     }
 }
 
+extension [UInt8] {
+    /// Compares two parts of the array. The result is negative if the first comes first, and zero if they are equal.
+    fileprivate func compare(_ first: Range<Int>, _ second: Range<Int>) -> Int {
+        for (left, right) in zip(first, second) where self[left] != self[right] {
+            return Int(self[left]) - Int(self[right])
+        }
+        return first.count - second.count
+    }
+}
+
 /// A recursive descent parser. Each method consumes what it parses.
 private struct Parser {
     typealias Failure = JSONDocument.SyntaxError
 
     private(set) var hasComments = false
     private(set) var repetition: (key: [UInt8], place: String)?
-    private let text: ArraySlice<UInt8>
+    private(set) var text: [UInt8]
+    private(set) var tokens: [JSONDocument.Token] = []
+    /// The length of the document, without the unescaped strings that are appended to it.
+    private let length: Int
     private let depthLimit: Int
-    private var index: Int
+    private var index = 0
     private var resemblesJSON = false
 
-    init(_ text: ArraySlice<UInt8>, depthLimit: Int) {
-        (self.text, self.depthLimit, index) = (text, depthLimit, text.startIndex)
-    }
+    /// The keys of a larger object are looked up in a set, instead of being compared one by one.
+    private static let comparedKeys = 16
 
-    mutating func document() throws(Failure) -> JSONTree {
-        let tree = try value(depth: 0)
+    init(_ text: [UInt8], depthLimit: Int) { (self.text, self.depthLimit, length) = (text, depthLimit, text.count) }
+
+    mutating func document() throws(Failure) {
+        try value(depth: 0)
         try skipBlanks()
         guard next == nil else { throw failure("there is text after the end of the value") }
-        return tree
     }
 
-    private var next: UInt8? { index < text.endIndex ? text[index] : nil }
+    private var next: UInt8? { index < length ? text[index] : nil }
 
     private mutating func pop() -> UInt8? {
         guard let next else { return nil }
@@ -75,7 +146,7 @@ private struct Parser {
     private mutating func take(_ mark: Unicode.Scalar) -> Bool { next == UInt8(ascii: mark) && pop() != nil }
 
     private mutating func take(word: String) -> Bool {
-        guard text[index...].starts(with: word.utf8) else { return false }
+        guard next == word.utf8.first, text[index..<length].starts(with: word.utf8) else { return false }
         index += word.utf8.count
         return true
     }
@@ -116,50 +187,81 @@ private struct Parser {
         Failure(description: "at \(place(offset ?? index)), \(reason)", resemblesJSON: resemblesJSON)
     }
 
-    private mutating func value(depth: Int) throws(Failure) -> JSONTree {
+    /// Returns the token for the text from `start` to the current position.
+    private func token(_ kind: JSONDocument.Token.Kind, from start: Int, end: Int) -> JSONDocument.Token {
+        .init(kind: kind, source: start..<index, content: start..<index, end: end)
+    }
+
+    private mutating func value(depth: Int) throws(Failure) {
         try skipBlanks()
-        let start = index
+        let (start, place) = (index, tokens.count)
         if take("{") || take("[") {
             let isObject = text[start] == UInt8(ascii: "{")
             // A letter after a bracket suggests a section of an INI or TOML file.
             if depth == 0 { resemblesJSON = isObject || !(0x61...0x7A).contains((next ?? 0) | 0x20) }
             guard depth < depthLimit else { throw failure("the nesting exceeds \(depthLimit) levels", at: start) }
-            return isObject ? try object(depth: depth + 1) : try array(depth: depth + 1)
+            // This token keeps the place in front of the contents.
+            tokens.append(token(.literal, from: start, end: place))
+            if isObject { try members(depth: depth + 1) } else { try elements(depth: depth + 1) }
+            let whole = token(isObject ? .object : .array, from: start, end: tokens.count)
+            return tokens[place] = whole
         }
-        if take("\"") {
-            let content = try string()
-            return .string(
-                content, .init(quoted: content.count + 2 == index - start ? nil : Array(text[start..<index])))
-        }
+        if take("\"") { return try string() }
         guard take(word: "true") || take(word: "false") || take(word: "null") || number() else {
             throw failure("a JSON value is expected", at: start)
         }
-        return .literal(Array(text[start..<index]))
+        tokens.append(token(.literal, from: start, end: place + 1))
     }
 
-    private mutating func object(depth: Int) throws(Failure) -> JSONTree {
-        var members: JSONTree.Members = [:]
+    private mutating func members(depth: Int) throws(Failure) {
+        var keys = Keys(first: tokens.count)
         while try !takeAfterBlanks("}") {
-            let start = index
+            let (start, key) = (index, tokens.count)
             guard take("\"") else { throw failure("a key in double quotes or } is expected") }
-            let key = try string()
+            try string()
             guard try takeAfterBlanks(":") else { throw failure("a colon is expected") }
-            if let first = members.updateValue(try value(depth: depth), forKey: key) {
-                members[key] = first
-                if repetition == nil { repetition = (key, place(start)) }
+            try value(depth: depth)
+            if !insert(key, into: &keys) {
+                if repetition == nil { repetition = (Array(text[tokens[key].content]), place(start)) }
+                tokens.removeSubrange(key...)
             }
             try separator(before: "}")
         }
-        return .object(members)
     }
 
-    private mutating func array(depth: Int) throws(Failure) -> JSONTree {
-        var elements: [JSONTree] = []
+    /// The keys that an object has had so far, as indices of tokens.
+    private struct Keys {
+        let first: Int
+        var count = 0
+        /// The key that comes last in the order of bytes. Encoders sort the keys, so a new key mostly follows it.
+        var highest: Int?
+        var names: Set<NodeName>?
+    }
+
+    /// Adds a key, and returns `false` if the object has it already.
+    private func insert(_ key: Int, into keys: inout Keys) -> Bool {
+        func name(_ key: Int) -> NodeName { NodeName(String(decoding: text[tokens[key].content], as: UTF8.self)) }
+        let content = tokens[key].content
+        keys.count += 1
+        if keys.highest.map({ text.compare(tokens[$0].content, content) < 0 }) ?? true {
+            keys.highest = key
+            keys.names?.insert(name(key))
+            return true
+        }
+        if let isNew = keys.names?.insert(name(key)).inserted { return isNew }
+        let earlier = sequence(first: keys.first) { [tokens] in tokens[$0 + 1].end < key ? tokens[$0 + 1].end : nil }
+        guard keys.count > Self.comparedKeys else {
+            return !earlier.contains { text.compare(tokens[$0].content, content) == 0 }
+        }
+        keys.names = Set(earlier.map(name))
+        return keys.names?.insert(name(key)).inserted == true
+    }
+
+    private mutating func elements(depth: Int) throws(Failure) {
         while try !takeAfterBlanks("]") {
-            elements.append(try value(depth: depth))
+            try value(depth: depth)
             try separator(before: "]")
         }
-        return .array(elements)
     }
 
     private mutating func separator(before end: Unicode.Scalar) throws(Failure) {
@@ -184,23 +286,29 @@ private struct Parser {
     }
 
     /// Parses a string whose opening quote has been consumed.
-    private mutating func string() throws(Failure) -> [UInt8] {
-        let quote = index - 1
-        var content: [UInt8] = []
+    private mutating func string() throws(Failure) {
+        let (quote, unescaped) = (index - 1, text.count)
+        // The bitwise union of all bytes, which shows whether they are ASCII.
+        var bits: UInt8 = 0
         while true {
             let start = index
-            while let next, next >= 0x20, next != UInt8(ascii: "\""), next != UInt8(ascii: "\\") { index += 1 }
-            content += text[start..<index]
+            while let next, next >= 0x20, next != UInt8(ascii: "\""), next != UInt8(ascii: "\\") {
+                (index, bits) = (index + 1, bits | next)
+            }
+            if start > quote + 1 || next != UInt8(ascii: "\"") {
+                for place in start..<index { text.append(text[place]) }
+            }
             if take("\"") { break }
             let backslash = index
             guard take("\\") else { throw failure("the string is not closed, or has a control character", at: quote) }
             guard let scalar = escape() else { throw failure("the escape is not valid", at: backslash) }
-            content += String(scalar).utf8
+            text += String(scalar).utf8
         }
-        guard String(validating: content, as: UTF8.self) != nil else {
+        let content = text.count > unescaped ? unescaped..<text.count : quote + 1..<index - 1
+        guard bits < 0x80 || String(validating: text[content], as: UTF8.self) != nil else {
             throw failure("the string is not UTF-8", at: quote)
         }
-        return content
+        tokens.append(.init(kind: .string, source: quote..<index, content: content, end: tokens.count + 1))
     }
 
     /// Parses what follows a backslash, and the second escape of a surrogate pair.

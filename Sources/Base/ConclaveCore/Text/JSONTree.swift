@@ -26,7 +26,7 @@ package enum JSONTree: Hashable, Sendable {
     /// Parses a document, or returns `nil` if ``JSONDocument`` refuses it.
     package init?(_ document: [UInt8], depthLimit: Int = JSONDocument.depthLimit) {
         // Callers that need the reason use `JSONDocument`.
-        guard let tree = try? JSONDocument(document, depthLimit: depthLimit).tree else { return nil }
+        guard let tree = try? JSONDocument(document, depthLimit: depthLimit).tree() else { return nil }
         self = tree
     }
 

@@ -24,7 +24,7 @@ package struct SettingEdit {
         }
         try Self.refuseRepetition(in: document)
         note(
-            "drops", Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree),
+            "drops", Self.keys(of: JSONTree(old) ?? .null, missingIn: document.tree()),
             "; --merge changes only the given fields")
     }
 
@@ -38,19 +38,20 @@ package struct SettingEdit {
         }
         let changes = try parse(patch, "VALUE")
         let stored = try parse(old.isEmpty ? Array("{}".utf8) : old, "the stored value of \(path)")
-        let merged = stored.tree.merging(changes.tree)
+        let (before, changed) = (stored.tree(), changes.tree())
+        let merged = before.merging(changed)
         bytes = merged.bytes
         try Self.refuseRepetition(in: changes)
         if let repetition = Self.repetition(in: stored) {
             warnings.append("the stored value \(repetition), and only its first value is kept")
         }
         if stored.hasComments { warnings.append("the comments in the stored value are not kept") }
-        let replaced = Self.keys(of: stored.tree, missingIn: merged).filter { key in
-            key.parent.reduce(changes.tree) { $0[$1] }.members == nil
+        let replaced = Self.keys(of: before, missingIn: merged).filter { key in
+            key.parent.reduce(changed) { $0[$1] }.members == nil
         }
         note("drops", replaced, ", because it replaces their object")
         // Subscribers cannot notice a wrong name, because the real field is still there.
-        note("adds", Self.keys(of: merged, missingIn: stored.tree), "")
+        note("adds", Self.keys(of: merged, missingIn: before), "")
     }
 
     /// Conclave reads the first value of a repeated key, and most other parsers read the last.

@@ -50,6 +50,40 @@ struct JSONTreeTests {
                 == #"{"a":"\ud83d\ude00\/","b":[123456789012345678901234567890,0.10]}"#)
     }
 
+    @Test("A repeated key is found in an object of any size and order, and its value is dropped", arguments: 1...40)
+    func repeatedKeys(count: Int) throws {
+        var random = SeededRandom(seed: UInt64(count))
+        for keys in [Array(100..<100 + count), (100..<100 + count).shuffled(using: &random)] {
+            let members = keys.map { #""\#($0)": {"a": [\#($0)]}"# }
+            let plain = try JSONDocument(Array("{\(members.joined(separator: ","))}".utf8))
+            #expect(plain.repetition == nil && plain.tree().members?.count == count)
+            for key in keys {
+                let text = (members + [#""\#(key)": [0]"#]).joined(separator: ",")
+                let document = try JSONDocument(Array("{\(text)}".utf8))
+                #expect(document.repetition?.key == Array("\(key)".utf8) && document.tree() == plain.tree())
+            }
+        }
+    }
+
+    @Test("A hand-written decoder gets the keys in the order of their bytes")
+    func keyOrder() throws {
+        enum Key: String, CodingKey { case a, b, c }
+        let decoder = TreeDecoder(try JSONDocument(Array(#"{"c":1,"a":2,"b":3}"#.utf8)))
+        #expect(try decoder.container(keyedBy: Key.self).allKeys == [.a, .b, .c])
+    }
+
+    @Test("Defaults that are inserted into the text of random documents give the same value as in their trees")
+    func insertedDefaults() throws {
+        var random = SeededRandom(seed: 67)
+        let inner = DefaultFields(own: [[]: .null, Array("b".utf8): .array([])])
+        let defaults = DefaultFields(own: [Array("a".utf8): .null], nested: [[]: inner, Array("a".utf8): inner])
+        for _ in 0..<2_000 {
+            let tree = Self.tree(depth: 3, &random)
+            let completed = defaults.complete(stored: tree.bytes, parsed: try JSONDocument(tree.bytes))
+            #expect(JSONTree(completed) == defaults.complete(tree) { $0 })
+        }
+    }
+
     @Test(
         "Malformed JSON is rejected",
         arguments: [

@@ -188,9 +188,14 @@ package enum RecipeLimits {
         reason: "Both paths and data count towards the limit.")
 
     package static let cachedAtOnce = Limit(
-        "nodes that a cache reads at once", 32, .nodes,
+        "nodes that a cache reads at once", 4_096, .nodes,
         beyond: "The remaining nodes are read in later batches.",
         reason: "Other requests of the same client wait meanwhile.")
+
+    package static let cachedUnmeasured = Limit(
+        "children that a cache reads without asking for their sizes", 32, .nodes,
+        beyond: "Each node costs a second request, and the caches of a client take turns.",
+        reason: "The children could be much larger than those that the cache has seen.")
 
     package static let cachedBytesAtOnce = Limit(
         "bytes that a cache reads at once, per second of the session timeout", 196_608, .bytes,
@@ -221,6 +226,16 @@ package enum RecipeLimits {
         "members that have gone and are remembered", 1_000, .members,
         beyond: "Those that left first are forgotten.",
         reason: "Names that are never used again would accumulate in memory.")
+
+    package static let conflictPauseAttempts = Limit(
+        "pause after a lost conditional write, in durations of the lost attempt", 512, .times,
+        beyond: "The pauses stop growing.",
+        reason: "Enough to separate about a thousand busy writers of one node.")
+
+    package static let conflictPauseSeconds = Limit(
+        "pause after a lost conditional write", 2, .seconds,
+        beyond: "The pauses stop growing.",
+        reason: "A writer should not sleep long after its rivals have finished.")
 
     package static let pendingDeletions = Limit(
         "batches of generated ids whose nodes wait to be deleted", 256, .items,
@@ -300,9 +315,10 @@ package enum RecipeLimits {
         (
             "Caches, groups, ids and barriers",
             [
-                cachedNodes, cachedBytes, cachedAtOnce, cachedBytesAtOnce, readBatch, readBatchBytes, remembered,
+                cachedNodes, cachedBytes, cachedAtOnce, cachedUnmeasured, cachedBytesAtOnce, readBatch, readBatchBytes,
+                remembered,
                 pendingDeletions,
-                brokenRounds, checkedMembers,
+                conflictPauseAttempts, conflictPauseSeconds, brokenRounds, checkedMembers,
             ]
         ),
         (

@@ -67,7 +67,9 @@ final class ArrivalTracker {
                 if let asked = asked.take() {
                     try await asked.value()
                 } else {
-                    isWatcher ? try await attempt.watchChildren(of: path) : try await attempt.client.children(of: path)
+                    isWatcher
+                        ? try await attempt.watchChildren(of: path)
+                        : try await attempt.client.unsortedChildren(of: path)
                 }
             // If members have a name prefix, that prefix already excludes the nodes of other recipes.
             if prefix.isEmpty {

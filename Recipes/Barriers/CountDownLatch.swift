@@ -57,7 +57,7 @@ public struct CountDownLatch: Sendable {
 
     /// Waits until the latch is open. A lost connection does not end the wait. A timeout of zero checks once.
     public func wait(timeout: Duration? = nil) async throws(ZooKeeperError) {
-        _ = try await checkCount(untilOpen: true, by: Deadline(after: timeout, on: sessions.runtime))
+        _ = try await checkCount(untilOpen: true, timeout: timeout)
     }
 
     /// Returns how many count-downs are still needed. Costs one request.
@@ -74,6 +74,9 @@ public struct CountDownLatch: Sendable {
     /// them.
     private static let interval = Duration.seconds(5)
 
+    /// How long a client waits for the last one to open a large latch, before it checks all count-downs itself.
+    private static let patience = Duration.seconds(1)
+
     /// Optionally counts down, and returns the remaining count. Opens the latch if the count is zero and the latch is
     /// still closed.
     ///
@@ -81,21 +84,31 @@ public struct CountDownLatch: Sendable {
     ///   - node: the path of the child to create as a count-down; `nil` not to count down.
     ///   - untilOpen: whether to wait until the count is zero.
     private func checkCount(
-        after node: String? = nil, untilOpen: Bool = false, by deadline: Deadline = .never
+        after node: String? = nil, untilOpen: Bool = false, timeout: Duration? = nil
     ) async throws(ZooKeeperError) -> Int {
+        let deadline = untilOpen ? Deadline(after: timeout, on: sessions.runtime) : .never
         // Retrying on a new session is safe, because the child's name is fixed for this call and so counts only once.
-        try await Attempt.run(
+        return try await Attempt.run(
             sessions, at: path, acl: acl, by: deadline, afterLoss: .restarts
         ) { attempt throws(ZooKeeperError) in
-            var (uncounted, isMade) = (node, false)
+            var (uncounted, made) = (node, Zxid?.none)
+            var mayLeaveCheck = count > RecipeLimits.readBatch.value && !attempt.isImmediate
             while true {
                 do throws(ZooKeeperError) {
                     if let node = uncounted {
-                        try await attempt.client.create(node, [], mode: .persistent, acl: acl)
-                        (uncounted, isMade) = (nil, true)
+                        made = try await attempt.client.create(node, [], mode: .persistent, acl: acl).stat.czxid
+                        uncounted = nil
                     }
                     let latch =
                         untilOpen ? try await attempt.watchData(at: path) : try await attempt.client.data(at: path)
+                    // The check of a large latch is left to the client that has counted down last. Otherwise each of
+                    // the clients that count down together would read the nodes of all others.
+                    if exchange(&mayLeaveCheck, with: false), try needsCheck(latch), latch.stat.pzxid != made {
+                        if !untilOpen, try await attempt.watchData(at: path).stat.version != 0 { return 0 }
+                        _ = try await attempt.wait(
+                            recheckingAfter: min(Self.patience, timeout.map { $0 / 2 } ?? Self.patience))
+                        continue
+                    }
                     let rest = try await remainingCount(of: latch, attempt.client)
                     if rest == 0, latch.stat.version == 0 {
                         try await attempt.client.setData(at: path, to: latch.bytes, version: 0)
@@ -112,9 +125,9 @@ public struct CountDownLatch: Sendable {
                     case .dataInconsistency, .badArguments:
                         // The path belongs to another recipe, or to a latch with a different count. Remove the child
                         // just created, because a rejected call must not keep counting.
-                        if isMade, let node { attempt.removePersistent(node) }
+                        if made != nil, let node { attempt.removePersistent(node) }
                         throw error
-                    default: try await attempt.recover(from: error.afterWrite(if: isMade))
+                    default: try await attempt.recover(from: error.afterWrite(if: made != nil))
                     }
                 }
             }
@@ -122,6 +135,11 @@ public struct CountDownLatch: Sendable {
     }
 
     private func remainingCount(of latch: NodeData, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Int {
+        max(0, count - (try needsCheck(latch) ? try await counted(client) : Int(latch.stat.numChildren)))
+    }
+
+    /// Returns whether the latch is closed although it has enough children. Throws if the node is not this latch.
+    private func needsCheck(_ latch: NodeData) throws(ZooKeeperError) -> Bool {
         guard let wanted = Int(String(decoding: latch.bytes, as: UTF8.self)), wanted >= 0 else {
             throw ZooKeeperError(
                 .dataInconsistency, path: path,
@@ -130,9 +148,7 @@ public struct CountDownLatch: Sendable {
         guard wanted == count else {
             throw ZooKeeperError(.badArguments, path: path, message: "the latch's count is \(wanted), not \(count)")
         }
-        let rest = max(0, count - Int(latch.stat.numChildren))
-        guard rest == 0, count > 0, latch.stat.version == 0 else { return rest }
-        return max(0, count - (try await counted(client)))
+        return count > 0 && latch.stat.numChildren >= count && latch.stat.version == 0
     }
 
     /// Returns how many children are real count-downs, and not nodes of recipes nested below the latch. Called before

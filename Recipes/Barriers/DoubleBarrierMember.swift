@@ -141,7 +141,7 @@ public final class DoubleBarrierMember: Sendable {
     private func list(_ attempt: Attempt) async throws(ZooKeeperError) -> Children? {
         var children: Children?
         do throws(ZooKeeperError) {
-            let all = try await attempt.client.children(of: nodes.path)
+            let all = try await attempt.client.unsortedChildren(of: nodes.path)
             children = try await DoubleBarrierNodes.withoutForeignNodes(all, of: nodes.path, attempt.client)
         } catch let error where error.code == .noNode {
             // The last member has left, and the server has removed the empty container.
@@ -174,9 +174,8 @@ extension DoubleBarrierNodes {
     func leaving(among children: [String], of known: inout Set<NodeName>?) -> Leaving {
         let isReady = children.contains(Self.readyName)
         let members = Self.members(children)
-        let others = known ?? Set(names: members)
-        known = others
-        let remaining = members.filter { others.contains($0) }
+        let remaining = known.map { known in members.filter { known.contains($0) } } ?? members
+        if known == nil { known = Set(members.map { NodeName($0) }) }
         guard let first = remaining.min(), let last = remaining.max() else {
             // If no members are present at all, delete a leftover `ready`: no other member will, and it cannot belong
             // to a new round.

@@ -64,17 +64,16 @@ package struct DoubleBarrierNodes: Hashable, Sendable {
 
     /// Whether a name begins with a UUID, with or without its dashes.
     private static func isID(_ name: String) -> Bool {
-        var digits = 0
-        for byte in name.utf8.prefix(36) where byte != UInt8(ascii: "-") {
-            switch byte {
-            case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "f"),
-                UInt8(ascii: "A")...UInt8(ascii: "F"):
-                digits += 1
-            default: return false
+        var name = name
+        return name.withUTF8 { bytes in
+            // The characters of a UUID are random, so a branch for each of them would be mispredicted half of the time.
+            var (digits, dashes) = (0, 0)
+            for byte in bytes.prefix(bytes.count >= 36 && bytes[8] == UInt8(ascii: "-") ? 36 : 32) {
+                digits += (byte &- UInt8(ascii: "0") < 10 ? 1 : 0) + ((byte | 0x20) &- UInt8(ascii: "a") < 6 ? 1 : 0)
+                dashes += byte == UInt8(ascii: "-") ? 1 : 0
             }
-            if digits == 32 { return true }
+            return digits == 32 && dashes.isMultiple(of: 4)
         }
-        return false
     }
 
     /// What a `ready` node stands for.

@@ -17,6 +17,10 @@ final class CacheCore: Sendable {
 
     private struct State {
         var nodes: [NodeName: CachedNode] = [:]
+        /// The nodes in the order of their paths, if they have been asked for since the last change.
+        var sorted: [CachedNode]?
+        /// Counts the batches of changes.
+        var revision: UInt64 = 0
         var status = CacheStatus.filling
         var hasBeenCurrent = false
         var subscribers: [UInt64: Subscriber] = [:]
@@ -44,7 +48,12 @@ final class CacheCore: Sendable {
     func node(at path: String) -> CachedNode? { state.withLock { $0.nodes[NodeName(path)] } }
 
     var nodes: [CachedNode] {
-        state.withLock { $0.nodes }.sorted { $0.key < $1.key }.map(\.value)
+        if let sorted = state.withLock({ $0.sorted }) { return sorted }
+        // Sort outside the mutex, so that other readers do not wait.
+        let (nodes, revision) = state.withLock { ($0.nodes, $0.revision) }
+        let sorted = nodes.sorted { $0.key < $1.key }.map(\.value)
+        state.withLock { if $0.revision == revision { $0.sorted = sorted } }
+        return sorted
     }
 
     /// Waits for the initial load. A timeout of zero still waits for the load, but not for a connection.
@@ -83,6 +92,7 @@ final class CacheCore: Sendable {
         guard !changes.isEmpty else { return }
         let wakeUps = state.withLock { state -> [OneShot<Void>] in
             if case .ended = state.status { return [] }
+            (state.sorted, state.revision) = (nil, state.revision + 1)
             for change in changes {
                 switch change {
                 case .added(let node), .changed(let node): state.nodes[NodeName(node.path)] = node
@@ -126,6 +136,9 @@ final class CacheCore: Sendable {
     var isDelivered: Bool { state.withLock { $0.subscribers.values.allSatisfy { $0.changes.count == 0 } } }
 
     func unsubscribe(_ subscriber: UInt64) { state.withLock { _ = $0.subscribers.removeValue(forKey: subscriber) } }
+
+    /// Returns a subscriber's next change without waiting; `nil` if there is none.
+    func take(for subscriber: UInt64) -> CacheChange? { state.withLock { $0.subscribers[subscriber]?.changes.take() } }
 
     /// Waits for a subscriber's next change; returns `nil` if the task is cancelled.
     func next(for subscriber: UInt64) async -> CacheChange? {

@@ -88,11 +88,13 @@ struct CacheDriver: ~Copyable {
                 } catch {
                     if error.code == .cancelled { return nil }
                     perform(.disconnected)
+                    batchLimit.interrupted(hasTimedOut: error.code == .requestTimeout)
                     switch error.code {
                     case .noWatcher, .throttled:
                         // The watch was removed, or its event buffer overflowed, so set the watch again.
                         client.report(error, of: "cache", at: core.path, "the cache reads all nodes again")
                         isWatching = false
+                        if error.code == .throttled { batchLimit.throttled() }
                     default:
                         guard error.code.isWorthReconnecting else { return error }
                         guard await client.isConnectedAgain(readsSuffice: true) else {
@@ -188,44 +190,12 @@ struct CacheDriver: ~Copyable {
     private mutating func read(
         _ requests: [CacheMachine.Read], _ group: inout DiscardingTaskGroup
     ) async throws(ZooKeeperError) -> [CacheMachine.ReadResult] {
-        let reader = CacheReader(client: client, inbox: watchMode == .oneShot ? inbox : nil, root: core.path)
-        var answers = requests.map { CacheReader.Answer(request: $0) }
-        try await advance(&answers, at: requests.indices.filter { requests[$0].listsChildren }, &group, reader.list)
-        let sizes = answers.map { $0.listing.map { Int($0.stat.dataLength) } ?? machine.dataBytes(at: $0.request.path) }
-        var unread = answers.indices.filter { answers[$0].result == nil }[...]
-        while !unread.isEmpty {
-            let places = Array(unread.prefix(batchLimit.count(of: unread.lazy.map { sizes[$0] })))
-            unread = unread.dropFirst(places.count)
-            try await advance(&answers, at: places, &group, reader.finish)
-            batchLimit.found(
-                places.compactMap { place in
-                    guard sizes[place] == nil, case .found(let node, _)? = answers[place].result else { return nil }
-                    return node.bytes.count
-                })
-        }
-        return answers.map { $0.result ?? .missing }
-    }
-
-    /// Takes one step of several reads concurrently.
-    private func advance(
-        _ answers: inout [CacheReader.Answer], at places: [Int], _ group: inout DiscardingTaskGroup,
-        _ step: @escaping @Sendable (inout CacheReader.Answer) async -> Void
-    ) async throws(ZooKeeperError) {
-        guard !places.isEmpty else { return }
-        await withTaskGroup(of: IndexedAnswer.self) { readers in
-            for place in places {
-                readers.addTask { [before = answers[place]] in
-                    var answer = before
-                    await step(&answer)
-                    return IndexedAnswer(place: place, answer: answer)
-                }
-            }
-            for await placed in readers { answers[placed.place] = placed.answer }
-        }
-        for place in places {
-            for (key, watch) in exchange(&answers[place].armed, with: []) { wait(for: watch, key, &group) }
-        }
-        if let failure = answers.compactMap(\.failure).first { throw failure }
+        var reader = CacheReader(requests, below: core.path, client, inbox: watchMode == .oneShot ? inbox : nil)
+        defer { for (key, watch) in reader.armed { wait(for: watch, key, &group) } }
+        let sizes = requests.map { machine.dataBytes(at: $0.path) }
+        try await reader.read(cachedSizes: sizes, within: &batchLimit, capacity: limits.bytes)
+        guard reader.dataBytes <= limits.bytes else { throw overflow }
+        return reader.results
     }
 
     /// Forwards a one-shot watch's event to the inbox. The watch survives reconnections, and ends with the session.
@@ -255,11 +225,4 @@ extension SessionState {
         case .connecting, .connected, .reconnected, .readOnly, .suspended, .expired: .sessionExpired
         }
     }
-}
-
-/// The result of a read, with its index in the batch. It is a struct because Swift 6.3 has miscompiled a tuple here in
-/// optimised code.
-private struct IndexedAnswer: Sendable {
-    let place: Int
-    let answer: CacheReader.Answer
 }

@@ -20,7 +20,7 @@ public import ConclaveCore
 /// - **Limits**: a cache that exceeds its ``CacheLimits`` ends with `quotaExceeded`.
 /// - **Source**: Curator's `PathChildrenCache`.
 public final class ChildrenCache: Sendable {
-    private let core: CacheCore
+    let core: CacheCore
     private let task: Task<Void, Never>
 
     /// Starts caching the children of a node, which need not exist.
@@ -34,7 +34,7 @@ public final class ChildrenCache: Sendable {
     /// The child of this name.
     public subscript(name: String) -> CachedNode? { core.node(at: NodePath.text(of: name, below: core.path)) }
 
-    /// All children, in the order of their names' UTF-8 bytes. Cost: O(n log n).
+    /// All children, in the order of their names' UTF-8 bytes. Cost: O(n log n) after a change.
     public var nodes: [CachedNode] { core.nodes }
 
     /// How many children there are.

@@ -33,7 +33,7 @@ public final class SubtreeCache: Sendable {
     /// The node at this path.
     public subscript(path: String) -> CachedNode? { core.node(at: path) }
 
-    /// All nodes, in the order of their paths' UTF-8 bytes. Cost: O(n log n).
+    /// All nodes, in the order of their paths' UTF-8 bytes. Cost: O(n log n) after a change.
     public var nodes: [CachedNode] { core.nodes }
 
     /// How many nodes there are.

@@ -13,6 +13,11 @@ final class CommandFollower {
     private let attempt: Attempt
     /// The content and version of the client's record, as last read or written.
     private var (progress, version) = (CommandProgress(applied: -1, started: -1), Int32(0))
+    /// The unfinished commands of the last listing, the newest first; `nil` if its watch may have fired.
+    private var upcoming: [ContenderName]?
+
+    /// How many of the newest commands a client asks for. One that is further behind lists all commands.
+    private static let shortListing: Int32 = 8
 
     private var client: ZooKeeperClient { channel.client }
 
@@ -60,12 +65,16 @@ final class CommandFollower {
     func next() async throws(ZooKeeperError) -> (command: Command, node: String) {
         try await attempt.until(despite: [.noWatcher]) { () throws(ZooKeeperError) in
             guard let name = try await first() else {
+                upcoming = nil
                 _ = try await attempt.wait()
                 return nil
             }
             let node = NodePath.text(of: name.text, below: channel.commandsPath)
             // The command may have been withdrawn since the listing.
-            guard let found = try await client.dataIfPresent(at: node) else { return nil }
+            guard let found = try await client.dataIfPresent(at: node) else {
+                upcoming?.removeLast()
+                return nil
+            }
             let command = Command(
                 number: name.sequence, data: found.bytes, publishedMilliseconds: found.stat.ctime,
                 isRepeated: progress.started >= name.sequence,
@@ -77,16 +86,34 @@ final class CommandFollower {
         }
     }
 
-    /// Returns the oldest unfinished command, if there is one, and sets a watch for new commands.
+    /// Returns the oldest unfinished command of the last listing. Any later command fires that listing's watch.
     private func first() async throws(ZooKeeperError) -> ContenderName? {
+        if upcoming == nil { upcoming = try await list() }
+        while let name = upcoming?.last, name.sequence <= progress.applied { upcoming?.removeLast() }
+        return upcoming?.last
+    }
+
+    /// Lists the unfinished commands, the newest first, and sets a watch for new ones.
+    private func list() async throws(ZooKeeperError) -> [ContenderName] {
         let applied = progress.applied
+        var scope: ListingScope? = .newest(Self.shortListing)
         while true {
-            do {
-                let names = try await attempt.watchChildren(of: channel.commandsPath).names
-                return names.lazy.compactMap(CommandChannel.command(named:)).filter { $0.sequence > applied }.min()
-            } catch let error where error.code == .noNode {
+            var pipeline = Pipeline(attempt.client)
+            let listing = pipeline.watchNames(below: channel.commandsPath, scope)
+            await pipeline.send()
+            guard let (children, change) = try await listing.valueIfPresent() else {
                 try await attempt.makeParents(channel.commandsPath, .persistent)
+                continue
             }
+            attempt.arm(change, .children)
+            let commands = children.names.compactMap(CommandChannel.command(named:))
+            // The omitted commands are older than all listed ones, so they are finished if the next one is listed.
+            if scope == nil || children.names.count == children.stat.numChildren
+                || commands.contains(where: { $0.sequence - 1 <= applied })
+            {
+                return commands.filter { $0.sequence > applied }.sorted(by: >)
+            }
+            scope = nil
         }
     }
 

@@ -68,11 +68,13 @@ public struct ConfigurationSet: Sendable {
     ///   request. After `connectionLoss` the outcome is unknown.
     @discardableResult
     public func update(_ change: (inout ConfigurationDraft) throws -> Void) async throws -> ConfigurationSnapshot {
+        var backoff = ConflictBackoff(on: sessions.runtime)
         while true {
-            let current = try await current()
+            let current = try await current(consistency: backoff.consistency)
             var draft = ConfigurationDraft(content: current?.content ?? [:])
             try change(&draft)
             if let new = try await publish(draft.content, over: current) { return new }
+            await backoff.conflicted()
         }
     }
 

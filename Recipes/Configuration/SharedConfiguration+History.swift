@@ -127,7 +127,7 @@ extension SharedConfiguration {
     private func write(
         _ bytes: [UInt8], expecting expectation: Expectation, _ limit: Int, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat {
-        var conflicts = 0
+        var backoff = ConflictBackoff(on: attempt.client.runtime)
         while true {
             do throws(ZooKeeperError) {
                 let stat = expectation == .nothing ? nil : try await replace(with: bytes, expectation, limit, attempt)
@@ -137,11 +137,11 @@ extension SharedConfiguration {
             } catch {
                 // A conflict means that another publisher has succeeded, so retrying cannot livelock. Only a conflict on
                 // the value itself shows that an expectation is not met.
-                conflicts += 1
                 guard [.badVersion, .nodeExists, .noNode].contains(error.code),
                     expectation == .anything || expectation != .nothing && error.path != path,
-                    conflicts <= RecipeLimits.publications.value
+                    backoff.conflicts < RecipeLimits.publications.value
                 else { throw error }
+                await backoff.conflicted()
             }
         }
     }

@@ -56,7 +56,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// The last known good revision and the session that saw it. Without a session, any revision replaces it.
     private let known = Mutex<(valid: Valid, session: SessionID?)?>(nil)
     private let backup: ConfigurationBackup?
-    /// Concurrent publications take turns, because all but one would have to read and write again.
+    /// Concurrent publications and updates take turns, because all but one would have to read and write again.
     private let publishing = FairMutex()
 
     /// Creates a handle for the value at a path, and loads the backup file if there is one.
@@ -160,10 +160,11 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         try await publishing.take(by: Deadline(after: nil, on: sessions.runtime), path: path)
         defer { publishing.pass() }
         let isBlind = expectation == .anything
-        for conflicts in 1... {
+        var backoff = ConflictBackoff(on: sessions.runtime)
+        while true {
             var old: NodeData?
             do {
-                old = try await read(isBlind ? .sequential : .latest)?.node
+                old = try await read(isBlind ? backoff.consistency : .latest)?.node
                 guard old != nil || isBlind else { break }
                 if let old { try expectation.require(of: old.stat, at: path) }
                 // Decoding takes long, and gives other writers time to win. It is needless if no field can be unknown.
@@ -175,7 +176,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 guard old == nil, (error as? ZooKeeperError)?.code == .noAuth else { throw error }
                 break
             }
-            await CounterNode.backOff(afterConflicts: conflicts, on: sessions.runtime)
+            await backoff.conflicted()
         }
         return try await publish(value, as: whole, expecting: expectation)
     }
@@ -229,8 +230,11 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     func update(
         ifEmptied: Value?, _ change: @Sendable (Value?) throws -> Value
     ) async throws -> ConfigurationRevision<Value> {
+        try await publishing.take(by: Deadline(after: nil, on: sessions.runtime), path: path)
+        defer { publishing.pass() }
+        var backoff = ConflictBackoff(on: sessions.runtime)
         while true {
-            let found = try await read(.sequential)
+            let found = try await read(backoff.consistency)
             let old = found.map { found in Result { try revision(of: found.node, from: found.client).value } }
             let new: (value: Value, bytes: [UInt8])
             // Empty data that does not decode counts as no value.
@@ -242,6 +246,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
                 new = (value, try coding.bytes(publishing: value, over: nil, in: path))
             }
             if let revision = try await replace(found?.node, with: new.value, as: new.bytes) { return revision }
+            await backoff.conflicted()
         }
     }
 

@@ -14,6 +14,7 @@ struct CounterNode: Hashable, Sendable {
         /// Computes the new number from the current one, or returns `nil` to leave it unchanged. It is called again
         /// after each conflict.
         let next: @Sendable (Int64) throws(ZooKeeperError) -> Int64?
+        let timeout: Duration?
         var share: Int { 0 }
     }
 
@@ -22,13 +23,13 @@ struct CounterNode: Hashable, Sendable {
 
     /// Applies one change, normally batched with concurrent changes of the same session.
     ///
-    /// - Parameter alone: whether to bypass batching, as a call with a timeout of zero does. The requests then run in
-    ///   the calling task, and `attempt` decides whether they are retried after a lost connection.
+    /// A call with a timeout of zero bypasses batching. Its requests run in the calling task, and are not retried after
+    /// a lost connection.
     func change(
-        by next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?, alone: Bool, _ attempt: Attempt
+        by next: @escaping @Sendable (Int64) throws(ZooKeeperError) -> Int64?, timeout: Duration?, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> SharedCounter.Change {
-        let (edit, client) = (Edit(key: self, next: next), attempt.client)
-        if alone { return try await apply([BatchTicket(edit)], attempt)[0].1.get() }
+        let (edit, client) = (Edit(key: self, next: next, timeout: timeout), attempt.client)
+        if attempt.isImmediate { return try await apply([BatchTicket(edit)], attempt)[0].1.get() }
         let change = try await CallBatcher.run(edit, with: client) { tickets in
             do throws(ZooKeeperError) {
                 for (ticket, result) in try await apply(tickets, Attempt(client, path, acl)) { ticket.answer(result) }
@@ -47,9 +48,9 @@ struct CounterNode: Hashable, Sendable {
     private func apply(
         _ tickets: [BatchTicket<Edit>], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> [(BatchTicket<Edit>, Result<SharedCounter.Change, ZooKeeperError>)] {
-        var conflicts = 0
+        var backoff = ConflictBackoff(on: attempt.client.runtime)
         while true {
-            let node = try await read(attempt)
+            let node = try await read(backoff.consistency, attempt)
             let (first, form) = try decode(node)
             var number = first
             var bytes: [UInt8]?
@@ -70,26 +71,9 @@ struct CounterNode: Hashable, Sendable {
             guard try await keep(node.stat, attempt) else { continue }
             let isWanted = { results.allSatisfy(\.0.isAwaited) }
             if try await write(bytes, over: node.stat, while: isWanted, attempt) { return results }
-            conflicts += 1
-            if let pause = Self.pause(afterConflicts: conflicts, random: attempt.client.runtime.random()) {
-                _ = try await attempt.wait(upTo: pause)
-            }
+            await backoff.conflicted(timeout: tickets.lazy.filter(\.isAwaited).compactMap(\.call.timeout).min())
+            if attempt.isImmediate, backoff.conflicts > 1 { throw .timeout(at: path) }
         }
-    }
-
-    /// Returns the backoff after `count` conflicts. There is none after the first. Later ones are random, to separate
-    /// the contenders, with a bound that doubles up to 50 ms.
-    static func pause(afterConflicts count: Int, random: UInt64) -> Duration? {
-        guard count > 1 else { return nil }
-        let longest = min(500 << min(count - 2, 10), 50_000)
-        return .microseconds(random % UInt64(longest) + 1)
-    }
-
-    /// Sleeps for the backoff after `count` conflicts.
-    static func backOff(afterConflicts count: Int, on runtime: any ClientRuntime) async {
-        guard let pause = pause(afterConflicts: count, random: runtime.random()) else { return }
-        // The sleep throws only on cancellation, which the caller's next request reports.
-        try? await runtime.sleep(for: pause)
     }
 
     func decode(_ node: NodeData) throws(ZooKeeperError) -> (number: Int64, form: CounterForm) {
@@ -100,10 +84,10 @@ struct CounterNode: Hashable, Sendable {
     }
 
     /// Reads the node, first creating it with the value 0 if it is missing.
-    private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
+    private func read(_ consistency: ReadConsistency, _ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
         // `nodeExists` means that another client has created the node, so just read it again.
         try await attempt.until(despite: [.nodeExists]) { () throws(ZooKeeperError) in
-            if let node = try await attempt.client.dataIfPresent(at: path) { return node }
+            if let node = try await attempt.client.dataIfPresent(at: path, consistency: consistency) { return node }
             _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
             return nil
         }

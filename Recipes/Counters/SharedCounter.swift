@@ -15,7 +15,8 @@ public import ConclaveCore
 ///   `SharedCount`, kazoo's `Counter` with `support_curator`) keeps that width and range.
 ///   ``SequentialIDs/Form/blocks(of:)`` counts in 8 bytes.
 /// - **Contention**: concurrent changes of one client are applied in order, with one write. A write that conflicts with
-///   another client's is retried, first at once, and then with a random backoff that doubles up to 50 ms.
+///   another client's is retried twice at once, and then after random pauses that grow up to two seconds, or to a
+///   sixteenth of the call's timeout.
 /// - **Lost connections**: changes wait until the connection is back. A write whose reply was lost is retried only if
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.
@@ -107,7 +108,7 @@ public struct SharedCounter: Sendable {
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         return try await Attempt.run(sessions, at: path, acl: acl, by: deadline) {
             attempt throws(ZooKeeperError) in
-            try await node.change(by: next, alone: deadline.isImmediate, attempt)
+            try await node.change(by: next, timeout: timeout, attempt)
         }
     }
 

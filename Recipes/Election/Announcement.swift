@@ -55,6 +55,7 @@ struct Announcement {
     private func commit(
         _ operations: [WriteOperation], storing note: [UInt8], in election: String
     ) async throws(ZooKeeperError) -> Bool {
+        var backoff = ConflictBackoff(on: hold.client.runtime)
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
                 let present = try await hold.client.data(at: election)
@@ -64,6 +65,7 @@ struct Announcement {
             } catch let error where error.path == election && [.noAuth, .badVersion, .noNode].contains(error.code) {
                 // After `badVersion` the data is read again, because a concurrent announcement may have written it.
                 if error.code != .badVersion { return false }
+                await backoff.conflicted()
             }
         }
         return false

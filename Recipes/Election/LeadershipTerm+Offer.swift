@@ -88,6 +88,7 @@ extension LeadershipTerm {
         -> OfferOutcome
     {
         open.willMake(at: offer)
+        var backoff = ConflictBackoff(on: hold.client.runtime)
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
                 let node = try await hold.client.data(at: candidate.path)
@@ -103,7 +104,7 @@ extension LeadershipTerm {
             } catch {
                 switch error.code {
                 // The candidate's data has changed since it was read, so read it again.
-                case .badVersion: continue
+                case .badVersion: await backoff.conflicted()
                 case .nodeExists: return .made
                 case .noNode where error.path == hold.path: throw ZooKeeperError(.holdLost, path: hold.path)
                 case .noNode: return .candidateIsGone

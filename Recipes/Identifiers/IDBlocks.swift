@@ -79,18 +79,16 @@ final class IDBlocks: Sendable {
         known: Zxid?, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> (block: CounterBlock, counterCreated: Zxid) {
         let lasting = LastingNode(client, at: path, acl: acl)
-        var vanished = 0
+        var (backoff, vanished) = (ConflictBackoff(on: client.runtime), 0)
         while true {
             do throws(ZooKeeperError) {
-                guard let node = try await client.dataIfPresent(at: path) else {
+                guard let node = try await client.dataIfPresent(at: path, consistency: backoff.consistency) else {
                     guard known == nil else { throw restarted }
-                    _ = try await lasting.create(CounterBlock.encode(0))
-                    continue
+                    let first = try block(from: 0)
+                    return (first, try await lasting.create(CounterBlock.encode(first.counterAfter)).czxid)
                 }
                 if let known, known != node.stat.czxid { throw restarted }
-                guard let taken = CounterBlock(from: try counter(in: node), size: size) else {
-                    throw ZooKeeperError(.sequenceExhausted, path: path)
-                }
+                let taken = try block(from: counter(in: node))
                 try await lasting.keep(node.stat)
                 let bytes = CounterBlock.encode(taken.counterAfter)
                 try await client.setData(at: path, to: bytes, version: node.stat.version)
@@ -101,8 +99,16 @@ final class IDBlocks: Sendable {
                 if error.code == .noNode { vanished += 1 }
                 guard [.nodeExists, .badVersion, .noNode].contains(error.code), vanished <= RecipeLimits.attempts.value
                 else { throw error }
+                if error.code != .noNode { await backoff.conflicted() }
             }
         }
+    }
+
+    private func block(from counter: Int64) throws(ZooKeeperError) -> CounterBlock {
+        guard let block = CounterBlock(from: counter, size: size) else {
+            throw ZooKeeperError(.sequenceExhausted, path: path)
+        }
+        return block
     }
 
     private func counter(in node: NodeData) throws(ZooKeeperError) -> Int64 {

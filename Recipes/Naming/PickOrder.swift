@@ -4,8 +4,14 @@ import ConclaveCore
 package struct PickOrder: Sendable {
     package private(set) var uses: [NodeName: Int] = [:]
     private var avoided: [NodeName: ContinuousClock.Instant] = [:]
-    private var last: NodeName?
+    /// The size beyond which the expired entries are removed from `avoided`.
+    private var pruningCount = 0
+    /// The last pick, and where it was then.
+    private var last: (id: NodeName, place: Int)?
     private let strategy: PickStrategy
+
+    /// How many random instances are tried before the eligible ones are searched for.
+    private static let draws = 16
 
     package init(_ strategy: PickStrategy) { self.strategy = strategy }
 
@@ -13,27 +19,18 @@ package struct PickOrder: Sendable {
     ///
     /// - Parameter ids: the instance ids, sorted. An avoided instance is picked only if all instances are avoided.
     /// - Returns: the index of the pick in `ids`; `nil` if `ids` is empty.
-    package mutating func pick(
-        from ids: [NodeName], now: ContinuousClock.Instant, using random: inout some RandomNumberGenerator
-    ) -> Int? {
-        if !avoided.isEmpty { avoided = avoided.filter { $0.value > now } }
-        let preferred = ids.indices.filter { avoided[ids[$0]] == nil }
-        let candidates = preferred.isEmpty ? Array(ids.indices) : preferred
-        guard !candidates.isEmpty else { return nil }
-        let pick: Int
-        switch strategy {
-        case .roundRobin:
-            pick = following(candidates, ids)
-        case .random:
-            pick = candidates[Int.random(in: candidates.indices, using: &random)]
-        case .sticky:
-            let same = candidates.first { ids[$0] == last }
-            pick = same ?? candidates[Int.random(in: candidates.indices, using: &random)]
-        case .leastUsed:
-            let fewest = candidates.map { uses[ids[$0], default: 0] }.min()
-            pick = following(candidates.filter { uses[ids[$0], default: 0] == fewest }, ids)
+    /// - Cost: constant while the ids stay the same, plus a step for each instance that is avoided or in use.
+    package mutating func pick<IDs: RandomAccessCollection<NodeName>>(
+        from ids: IDs, now: ContinuousClock.Instant, using random: inout some RandomNumberGenerator
+    ) -> Int? where IDs.Index == Int {
+        if avoided.count > pruningCount {
+            avoided = avoided.filter { $0.value > now }
+            pruningCount = 2 * avoided.count
         }
-        last = ids[pick]
+        let pick =
+            choose(from: ids, using: &random) { id in avoided[id].map { $0 <= now } ?? true }
+            ?? choose(from: ids, using: &random) { _ in true }
+        if let pick { last = (ids[pick], pick) }
         return pick
     }
 
@@ -49,11 +46,34 @@ package struct PickOrder: Sendable {
     /// Avoids an instance until the given time.
     package mutating func avoid(_ id: NodeName, until end: ContinuousClock.Instant) { avoided[id] = end }
 
-    /// Returns the first candidate whose id follows the last pick. Rotating by id, not by index, skips or repeats no
-    /// instance when others come and go.
-    private func following(_ candidates: [Int], _ ids: [NodeName]) -> Int {
-        guard let last else { return candidates[0] }
-        return candidates.first { last < ids[$0] } ?? candidates[0]
+    /// Applies the strategy to the eligible instances; returns `nil` if there are none.
+    private func choose<IDs: RandomAccessCollection<NodeName>>(
+        from ids: IDs, using random: inout some RandomNumberGenerator, isEligible: (NodeName) -> Bool
+    ) -> Int? where IDs.Index == Int {
+        let all = ids.startIndex..<ids.endIndex
+        // Rotating by id, not by index, skips or repeats no instance when others come and go.
+        let next =
+            last.map { id, place in all.contains(place) && ids[place] == id ? place + 1 : ids.bisect { id < $0 } }
+            ?? all.lowerBound
+        switch strategy {
+        case .roundRobin, .leastUsed:
+            var best: (place: Int, uses: Int)?
+            for step in 0..<all.count {
+                let place = next + step < all.upperBound ? next + step : next + step - all.count
+                guard isEligible(ids[place]) else { continue }
+                let count = strategy == .leastUsed ? uses[ids[place], default: 0] : 0
+                if count == 0 { return place }
+                if count < best?.uses ?? .max { best = (place, count) }
+            }
+            return best?.place
+        case .sticky where next > all.lowerBound && ids[next - 1] == last?.id && isEligible(ids[next - 1]):
+            return next - 1
+        case .random, .sticky:
+            for _ in 0..<Self.draws {
+                if let place = all.randomElement(using: &random), isEligible(ids[place]) { return place }
+            }
+            return all.filter { isEligible(ids[$0]) }.randomElement(using: &random)
+        }
     }
 }
 

@@ -7,44 +7,47 @@ import Synchronization
 /// Readiness, staleness, session loss and cost are the same as for ``ChildrenCache``. The last known instances stay
 /// readable when the connection is lost, because a stale list is more useful to a service's clients than none.
 public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
-    private struct Decoded {
-        var zxid: Zxid
-        var instance: ServiceInstance<Metadata>?
-    }
-
     private let sessions: any SessionSource
     /// The clock and the source of randomness for pickers.
     let runtime: any ClientRuntime
     private let cache: ChildrenCache
-    /// Instances by the path of their node, so that each revision is decoded once.
-    private let decoded = Mutex<[NodeName: Decoded]>([:])
+    /// The subscription through which the index learns of the cache's changes, whenever it is about to be read.
+    private let subscriber: UInt64
+    private let index = Mutex(InstanceIndex<Metadata>())
 
     init(_ client: any SessionSource, at path: String, limits: CacheLimits) {
         sessions = client
         runtime = client.runtime
         cache = ChildrenCache(client, at: path, limits: limits)
+        subscriber = cache.core.subscribe()
     }
 
-    /// The instances, sorted by id, without those that cannot be decoded, which are reported. Cost: O(n log n).
-    public var instances: [ServiceInstance<Metadata>] {
-        let nodes = cache.nodes
+    /// The instances, sorted by id, without those that cannot be decoded, which are reported.
+    ///
+    /// - Cost: constant, except that the first read after a change decodes the changed instances.
+    public var instances: [ServiceInstance<Metadata>] { withIndex(\.all.values) }
+
+    /// Brings the index up to date, and reads it.
+    func withIndex<R: Sendable>(_ read: (InstanceIndex<Metadata>) -> R) -> R {
         var failures: [(path: String, error: any Error)] = []
-        // Report after releasing the lock, because the instruments may read this property.
+        // Report after releasing the lock, because the instruments may read the instances.
         defer { for (path, error) in failures { sessions.session.reportSkipped(path, of: "service", error) } }
-        return decoded.withLock { decoded in
-            if decoded.count > 2 * nodes.count + 16 { decoded = [:] }
-            return nodes.compactMap { node in
-                let path = NodeName(node.path)
-                if let known = decoded[path], known.zxid == node.stat.mzxid { return known.instance }
-                var instance: ServiceInstance<Metadata>?
-                do {
-                    instance = try ServiceInstance(configurationBytes: node.bytes)
-                } catch {
-                    failures.append((node.path, error))
+        return index.withLock { index in
+            while let change = cache.core.take(for: subscriber) {
+                switch change {
+                case .added(let node), .changed(let node):
+                    var instance: ServiceInstance<Metadata>?
+                    do {
+                        instance = try ServiceInstance(configurationBytes: node.bytes)
+                    } catch {
+                        failures.append((node.path, error))
+                    }
+                    index.update(NodeName(node.path), to: instance)
+                case .removed(let node): index.update(NodeName(node.path), to: nil)
+                case .status: break
                 }
-                decoded[path] = Decoded(zxid: node.stat.mzxid, instance: instance)
-                return instance
             }
+            return read(index)
         }
     }
 
@@ -81,7 +84,8 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
         public struct AsyncIterator: AsyncIteratorProtocol {
             let directory: ServiceDirectory
             var changes: CacheChanges.AsyncIterator
-            private var isReady = false
+            /// The revision of the index that the last element showed; `nil` until the initial load is complete.
+            private var revision: Int?
 
             init(directory: ServiceDirectory, changes: CacheChanges.AsyncIterator) {
                 self.directory = directory
@@ -91,14 +95,11 @@ public final class ServiceDirectory<Metadata: Codable & Sendable>: Sendable {
             /// Returns the next list of instances; `nil` once the task is cancelled or the directory is closed.
             public mutating func next() async throws(ZooKeeperError) -> [ServiceInstance<Metadata>]? {
                 while let change = try await changes.next() {
-                    switch change {
-                    case .status(.current) where !isReady:
-                        isReady = true
-                        return directory.instances
-                    case .status: continue
                     // Yield nothing during the initial load, when the list is incomplete.
-                    case .added, .changed, .removed: if isReady { return directory.instances }
-                    }
+                    guard revision != nil || change == .status(.current) else { continue }
+                    let (instances, latest) = directory.withIndex { ($0.all.values, $0.revision) }
+                    // One element covers all the changes that were queued when it was made.
+                    if exchange(&revision, with: latest) != latest { return instances }
                 }
                 return nil
             }

@@ -60,15 +60,15 @@ public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
     }
 
     private func pick(counting: Bool) -> ServiceInstance<Metadata>? {
-        let instances = directory.instances.filter(\.isEnabled).sorted { NodeName($0.id) < NodeName($1.id) }
         let now = directory.runtime.continuousNow
-        return order.withLock { order in
-            var generator = RuntimeRandom(directory.runtime)
-            guard let place = order.pick(from: instances.map { NodeName($0.id) }, now: now, using: &generator) else {
-                return nil
+        return directory.withIndex { index in
+            order.withLock { order in
+                var generator = RuntimeRandom(directory.runtime)
+                let ids = index.enabled.keys.lazy.map { $0.id }
+                guard let place = order.pick(from: ids, now: now, using: &generator) else { return nil }
+                if counting { order.begin(ids[place]) }
+                return index.enabled.values[place]
             }
-            if counting { order.begin(NodeName(instances[place].id)) }
-            return instances[place]
         }
     }
 }

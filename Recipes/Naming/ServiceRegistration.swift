@@ -58,6 +58,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             instance = changed
         }
         let client = keeper.client
+        var backoff = ConflictBackoff(on: client.runtime)
         while isRegistered, let stat = try await client.exists(path), stat.ephemeralOwner == client.sessionID {
             do throws(ZooKeeperError) {
                 try await client.setData(at: path, to: keeper.payload, version: stat.version)
@@ -65,6 +66,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
             } catch {
                 // Another update, or the task that recreates the node, may have written since the check.
                 guard error.code == .badVersion else { throw error }
+                await backoff.conflicted()
             }
         }
         throw ZooKeeperError(.noNode, path: path, message: "the instance is not currently registered")

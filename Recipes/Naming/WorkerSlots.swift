@@ -151,14 +151,15 @@ public struct WorkerSlots: Sendable {
 
     // MARK: - Taking
 
-    private func take(
-        by deadline: Deadline, _ patience: BlockingMode, waits: Bool
-    ) async throws(ZooKeeperError) -> WorkerSlot? {
+    private func take(by deadline: Deadline, _ patience: BlockingMode, waits: Bool) async throws(ZooKeeperError)
+        -> WorkerSlot?
+    {
         guard count > 0 else {
             throw ZooKeeperError(.badArguments, path: path, message: "the count of slots must be at least 1")
         }
         return try await Attempt.run(
-            sessions, at: slotsPath, acl: acl, by: deadline, patience: patience, afterLoss: .restarts, addsNode: true
+            sessions, at: slotsPath, acl: acl, by: deadline, patience: patience,
+            afterLoss: .restarts, addsNode: true
         ) { attempt throws(ZooKeeperError) -> WorkerSlot? in
             let id = AttemptID(drawnBy: attempt.client)
             guard let (number, czxid) = try await take(id, waits: waits, attempt) else { return nil }
@@ -184,6 +185,7 @@ public struct WorkerSlots: Sendable {
     ) async throws(ZooKeeperError) -> (number: Int, czxid: Zxid)? {
         // The number whose node this attempt may have created. It is reset once the create has certainly failed.
         var asked: Int?
+        var backoff = ConflictBackoff(on: attempt.client.runtime)
         do throws(ZooKeeperError) {
             return try await attempt.until(despite: [.noWatcher]) {
                 () throws(ZooKeeperError) -> (number: Int, czxid: Zxid)?? in
@@ -197,10 +199,12 @@ public struct WorkerSlots: Sendable {
                 } else {
                     guard waits else { return .some(nil) }
                     _ = try await attempt.wait()
+                    backoff = ConflictBackoff(on: attempt.client.runtime)
                     return nil
                 }
                 guard let number = asked, let czxid else {
                     asked = nil
+                    await backoff.conflicted()
                     return nil
                 }
                 guard try await attempt.isWindowOpen() else { return nil }
@@ -212,36 +216,44 @@ public struct WorkerSlots: Sendable {
         }
     }
 
+    /// Returns the lowest free number and the version of the parent, which is `nil` if the parent is missing.
     private func lowestFree(
         watches: Bool, _ attempt: Attempt
-    ) async throws(ZooKeeperError) -> (number: Int, version: Int32)? {
-        while true {
-            do throws(ZooKeeperError) {
-                let children =
-                    watches
-                    ? try await attempt.watchChildren(of: slotsPath) : try await attempt.client.children(of: slotsPath)
-                return Self.lowestFree(among: children.names, count: count).map { ($0, children.stat.version) }
-            } catch let error where error.code == .noNode {
-                // The parent is persistent, because its version must never restart.
-                try await attempt.makeParents(slotsPath, .persistent)
-            }
+    ) async throws(ZooKeeperError) -> (number: Int, version: Int32?)? {
+        do throws(ZooKeeperError) {
+            let children =
+                watches
+                ? try await attempt.watchChildren(of: slotsPath)
+                : try await attempt.client.unsortedChildren(of: slotsPath)
+            return Self.lowestFree(among: children.names, count: count).map { ($0, children.stat.version) }
+        } catch let error where error.code == .noNode {
+            return (0, nil)
         }
     }
 
-    /// Creates a number's node if the parent still has this version, and returns its zxid; `nil` if the parent has
-    /// changed.
-    private func make(_ node: String, parentVersion: Int32, _ attempt: Attempt) async throws(ZooKeeperError) -> Zxid? {
+    /// Creates a number's node if the parent still has this version or is still missing, and returns its zxid; `nil` if
+    /// the parent has changed.
+    private func make(_ node: String, parentVersion: Int32?, _ attempt: Attempt) async throws(ZooKeeperError) -> Zxid? {
+        var pipeline = Pipeline(attempt.client)
+        var operations: [WriteOperation] = [
+            .setData(slotsPath, [], version: parentVersion),
+            .create(node, attempt.client.nodeData(forIdentity: identity), mode: .ephemeral, acl: acl),
+        ]
+        if parentVersion == nil {
+            // The parent is persistent, because its version must never restart.
+            Parents.provide(
+                path, levels: RecipeLimits.providedParents.value, in: &pipeline, mode: .persistent, acl: acl)
+            operations.insert(.create(slotsPath, [], acl: acl), at: 0)
+        }
+        let answer = pipeline.transaction(operations)
+        await pipeline.send()
         do throws(ZooKeeperError) {
-            let results = try await attempt.client.transaction([
-                .setData(slotsPath, [], version: parentVersion),
-                .create(node, attempt.client.nodeData(forIdentity: identity), mode: .ephemeral, acl: acl),
-            ])
-            guard case .dataSet(let stat)? = results.first else {
-                throw ZooKeeperError(.protocolViolation, path: node, message: "the transaction's answer is incomplete")
-            }
             // A transaction has one zxid, so the parent's `mzxid` is also the new node's `czxid`.
-            return stat.mzxid
-        } catch let error where error.code == .badVersion || error.code == .noNode {
+            for case .dataSet(let stat) in try await answer.value() { return stat.mzxid }
+            throw ZooKeeperError(.protocolViolation, path: node, message: "the transaction's answer is incomplete")
+        } catch let error where [.badVersion, .nodeExists, .noNode].contains(error.code) {
+            // An ancestor could not be provided. This either creates it, or throws the reason.
+            if parentVersion == nil, error.code == .noNode { try await attempt.makeParents(slotsPath, .persistent) }
             return nil
         }
     }

@@ -95,10 +95,10 @@ struct ProgressRecords: Sendable {
     /// - Returns: `false` if the persistent node of that name holds no report.
     func retire(_ name: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {
         let path = NodePath.text(of: name, below: group.path)
-        var conflicts = 0
+        var backoff = ConflictBackoff(on: client.runtime)
         while true {
             // Read the tally first. If another client then replaces the record, the tally's version reveals that.
-            let old = try await client.dataIfPresent(at: tally)
+            let old = try await client.dataIfPresent(at: tally, consistency: backoff.consistency)
             guard let record = GroupMember.named(name, node: try await client.dataIfPresent(at: path)),
                 record.session == .none
             else { return true }
@@ -109,9 +109,8 @@ struct ProgressRecords: Sendable {
                 return true
             } catch let error where Self.conflicts.contains(error.code) {
                 // Another worker has changed the tally or the record, so one of the contenders always makes progress.
-                conflicts += 1
+                await backoff.conflicted()
             }
-            await CounterNode.backOff(afterConflicts: conflicts, on: client.runtime)
         }
     }
 

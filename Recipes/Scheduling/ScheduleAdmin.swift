@@ -109,6 +109,7 @@ struct ScheduleAdmin: Sendable {
     }
 
     private func change(_ body: (inout ScheduleControl) throws(ZooKeeperError) -> Void) async throws(ZooKeeperError) {
+        var backoff = ConflictBackoff(on: sessions.runtime)
         for round in 1... {
             do {
                 return try await sessions.ask { client throws(ZooKeeperError) in
@@ -127,6 +128,7 @@ struct ScheduleAdmin: Sendable {
                         message: "there is no schedule, or only schedulers of an earlier release have run it")
                 }
                 guard error.code == .badVersion, round < RecipeLimits.attempts.value else { throw error }
+                await backoff.conflicted()
             }
         }
     }

@@ -27,6 +27,14 @@ extension ZooKeeperClient {
         }
     }
 
+    /// Lists a node's children without sorting them, which would take longer than fetching a long list.
+    func unsortedChildren(of path: String) async throws(ZooKeeperError) -> Children {
+        var pipeline = Pipeline(self)
+        let listing = pipeline.names(below: path)
+        await pipeline.send()
+        return try await listing.value()
+    }
+
     /// Reads many nodes, at most a hundred in each request and fewer if they are large. The result is `nil` for a node
     /// that is missing or that the client may not read. The second case is reported.
     func dataOfMany(_ paths: [String]) async throws(ZooKeeperError) -> [NodeData?] {

@@ -3,24 +3,50 @@ import Testing
 @testable import Recipes
 
 struct CacheBatchLimitTests {
-    private static let limit = 3 * RecipeLimits.cachedBytesAtOnce.value
-    private static let unknown = [Int?](repeating: nil, count: 32)
+    private static let most = 4 * RecipeLimits.cachedBytesAtOnce.value
+    private var limit = CacheBatchLimit(sessionTimeout: .seconds(4))
 
-    @Test("Nodes of known size fill a batch up to its limit, and a larger node is read alone")
-    func known() {
-        let (batch, half) = (CacheBatchLimit(sessionTimeout: .seconds(3)), Self.limit / 2)
-        #expect(batch.count(of: [half, half, 0]) == 3)
-        #expect(batch.count(of: [half, half, 1]) == 2)
-        #expect(batch.count(of: [Self.limit + 1, 0]) == 1)
+    /// How many nodes of a kilobyte the next batch has.
+    private var parts: Int { limit.count(of: repeatElement(1_000, count: 1_000)) }
+
+    @Test("Nodes fill a batch up to its limit, and a larger node is read alone")
+    func sizes() {
+        let half = Self.most / 16
+        #expect(limit.count(of: [half, half, 0]) == 3)
+        #expect(limit.count(of: [half, half, 1]) == 2)
+        #expect(limit.count(of: [Self.most + 1, 0]) == 1)
     }
 
-    @Test("The batches of unknown nodes double while those are small, and shrink at once after a large one")
-    func unknown() {
-        var (batch, counts) = (CacheBatchLimit(sessionTimeout: .seconds(3)), [Int]())
-        for largest in [10, 10, 10, 10, 10, 10, 250_000, 250_000, 10] {
-            counts.append(batch.count(of: Self.unknown))
-            batch.found([0, largest])
+    @Test("Batches grow only as far as the link has proved to be fast, and shrink after a slow one")
+    mutating func link() {
+        var seen = [parts]
+        for (bytes, milliseconds) in [
+            (32_000, 250), (1_000, 400), (10_000, 1), (160_000, 1), (400_000, 2_000), (1, 600),
+        ] {
+            limit.transferred(bytes, in: .milliseconds(milliseconds))
+            seen.append(parts)
         }
-        #expect(counts == [1, 2, 4, 8, 16, 32, 32, 2, 2])
+        #expect(seen == [32, 64, 64, 160, Self.most / 1_000, 100, 32])
+    }
+
+    @Test("Batches start small again after an interruption, and stay shorter after a request has timed out")
+    mutating func interruptions() {
+        for (hasTimedOut, expected) in [(false, 400), (true, 100)] {
+            limit.transferred(Self.most, in: .milliseconds(1))
+            limit.interrupted(hasTimedOut: hasTimedOut)
+            #expect(parts == 32)
+            limit.transferred(100_000, in: .milliseconds(125))
+            #expect(parts == expected)
+        }
+    }
+
+    @Test("New nodes are read without their sizes only if they are few, and those before them were small")
+    mutating func unmeasured() {
+        let few = [Int?](repeating: nil, count: RecipeLimits.cachedUnmeasured.value)
+        #expect(!limit.admitsUnmeasured([nil, nil]) && limit.admitsUnmeasured([10, 10]))
+        limit.found(Array(repeating: 10, count: 100))
+        #expect(limit.admitsUnmeasured(few) && !limit.admitsUnmeasured(few + [10]))
+        limit.found([250_000])
+        #expect(limit.admitsUnmeasured([nil, nil, nil]) && !limit.admitsUnmeasured([nil, nil, nil, nil]))
     }
 }

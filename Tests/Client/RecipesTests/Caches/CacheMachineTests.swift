@@ -177,12 +177,13 @@ struct CacheMachineTests {
 
     @Test("A cache reads at most one batch at a time, and overflows beyond its node or byte limit")
     func limits() {
-        var machine = Self.machine(.children, limits: CacheLimits(nodes: 40, bytes: 1_000))
+        let most = Machine.batchLimit + 8
+        var machine = Self.machine(.children, limits: CacheLimits(nodes: most))
         _ = machine.handle(.armed)
-        let names = (10..<51).map { "n\($0)" }
+        let names = (0...most).map { "n\($0)" }
         let first = machine.handle(.read([.found(Self.data("", zxid: 1), children: names)]))
         #expect(first == [.read(names.prefix(Machine.batchLimit).map { Self.look("/r/" + $0) })])
-        let findings = (0..<41).map { Machine.ReadResult.found(Self.data("", zxid: Int64($0) + 2), children: nil) }
+        let findings = (0...most).map { Machine.ReadResult.found(Self.data("", zxid: Int64($0) + 2), children: nil) }
         let second = machine.handle(.read(Array(findings.prefix(Machine.batchLimit))))
         #expect(second.last == .read(names.suffix(9).map { Self.look("/r/" + $0) }))
         #expect(machine.handle(.read(Array(findings.suffix(9)))).last == .overflowed)

@@ -54,6 +54,35 @@ struct PickOrderTests {
         #expect(order.uses == ["a": 2, "c": 1])
     }
 
+    @Test("A pick among 100,000 instances looks at few of them", arguments: PickStrategy.allCases)
+    func cost(_ strategy: PickStrategy) {
+        var (order, random, looks) = (PickOrder(strategy), SplitMix(seed: 1), 0)
+        let ids = (100_000..<200_000).lazy.map { number -> NodeName in
+            looks += 1
+            return NodeName("\(number)")
+        }
+        order.avoid("100003", until: Self.now.advanced(by: .seconds(1)))
+        for _ in 0..<10 { #expect(order.pick(from: ids, now: Self.now, using: &random).map { $0 != 100_003 } == true) }
+        #expect(looks < 300)
+    }
+
+    @Test("The index of a directory follows joins, changes and departures, also if two nodes store the same id")
+    func index() {
+        var index = InstanceIndex<String>()
+        func update(_ path: NodeName, _ id: String?, isEnabled: Bool = true) {
+            index.update(path, to: id.map { .init(service: "s", id: $0, address: path.text, isEnabled: isEnabled) })
+        }
+        update("c", "1")
+        update("a", "2")
+        update("b", "1")
+        #expect(index.all.values.map(\.address) == ["a", "b", "c"])
+        #expect(index.enabled.values.map(\.address) == ["b", "c", "a"])
+        update("c", nil)
+        update("a", "0")
+        update("b", "1", isEnabled: false)
+        #expect(index.all.values.map(\.id) == ["0", "1"] && index.enabled.values.map(\.address) == ["a"])
+    }
+
     @Test("A penalized instance is picked only if there is no other, until its penalty expires")
     func avoided() {
         var order = PickOrder(.roundRobin)

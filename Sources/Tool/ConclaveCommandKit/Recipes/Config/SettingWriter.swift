@@ -24,6 +24,7 @@ struct SettingWriter {
     /// fails instead, because its replica has not tried the new result.
     func merge(_ patch: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
         var said: Set<String> = []
+        var backoff = ConflictBackoff(on: client.runtime)
         while true {
             let old = try await client.dataIfPresent(at: path, consistency: .latest)
             let found: Value.Expectation = old.map { .version($0.stat.version) } ?? .nothing
@@ -41,6 +42,7 @@ struct SettingWriter {
                 && (old == nil ? [.nodeExists] : [.badVersion, .noNode]).contains(error.code)
             {
                 // Another writer has succeeded, so retrying cannot livelock.
+                await backoff.conflicted()
             }
         }
     }

@@ -1,0 +1,109 @@
+import ConclaveClient
+import ConclaveCore
+import TestLanes
+import Testing
+import VirtualTime
+
+@testable import Recipes
+
+@Suite("Retrying lost conditional writes", .virtualOnly)
+struct ConflictBackoffTests {
+    /// A call that retries after a conflict.
+    enum Write: CaseIterable {
+        case counter, block, value, fields, workerNumber
+
+        /// Returns what has to be kept alive.
+        func perform(_ client: ZooKeeperClient, at path: String) async throws -> any Sendable {
+            switch self {
+            case .counter: try await SharedCounter(client, at: path).add(1)
+            case .block: try await SequentialIDs(client, at: path, form: .blocks(of: 10)).next()
+            case .value: try await SharedValue<Int32>(client, at: path).update { ($0 ?? 0) + 1 }
+            case .fields: try await SharedConfiguration(client, at: path).publish(Coded(["rate": 1]))
+            case .workerNumber: try await WorkerSlots(client, at: path, count: 1_000).acquire()
+            }
+        }
+    }
+
+    @Test("Two conflicts are retried at once, and later pauses grow until they reach one of their limits")
+    func pauses() {
+        func longest(_ count: Int, _ attempt: Int = 1, waited: Int = 9_000, timeout: Duration? = nil) -> Int {
+            let pause = ConflictBackoff.longestPause(
+                afterConflicts: count, attempt: .milliseconds(attempt), waited: .milliseconds(waited), timeout: timeout)
+            return Int((pause / .milliseconds(1)).rounded())
+        }
+        #expect([1, 2, 3, 4, 5, 6, 7, 1_000].map { longest($0) } == [0, 0, 4, 4, 4, 64, 512, 512])
+        #expect([3, 6].map { longest($0, 100) } == [400, 2_000])
+        #expect([3, 7].map { longest($0, timeout: .milliseconds(160)) } == [4, 10])
+        #expect([0, 100, 400].map { longest(7, waited: $0) } == [50, 50, 200])
+    }
+
+    @Test(
+        "A hundred clients that write together need at most thirty requests each",
+        arguments: Write.allCases)
+    func crowd(_ write: Write) async throws {
+        try await Live.run { live in
+            let (relay, requests) = (try Relay(), Shared(0))
+            defer { relay.stop() }
+            var clients: [ZooKeeperClient] = []
+            for _ in 0..<100 { clients.append(try await live.connect(to: relay.connectString)) }
+            relay.screenRequests {
+                requests.change { $0 += 1 }
+                return true
+            }
+            var kept: [any Sendable] = []
+            for task in clients.map({ client in startTask { try await write.perform(client, at: live.path) } }) {
+                kept.append(try await task.value)
+            }
+            withExtendedLifetime(kept) { #expect(requests.value <= 30 * clients.count) }
+            for client in clients { await client.close() }
+        }
+    }
+
+    @Test("Workers that race for free numbers do not wait behind a worker whose numbers are all taken")
+    func waiterAhead() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let narrow = WorkerSlots(client, at: live.path, count: 1)
+            var held = [try await narrow.acquire()]
+            let waiter = startTask { try await narrow.acquire() }
+            defer { waiter.cancel() }
+            try await Live.waitUntil(1, contendAt: live.path + "/queue", with: client)
+            let wide = WorkerSlots(client, at: live.path, count: 64)
+            for task in (0..<20).map({ _ in startTask { try await wide.acquire(timeout: .seconds(10)) } }) {
+                held.append(try await task.value)
+            }
+            #expect(held.map(\.number).sorted() == Array(0...20))
+        }
+    }
+
+    @Test("No addition times out beside two clients that add without a break")
+    func noStarvation() async throws {
+        try await Live.run { live in
+            let counter = SharedCounter(try await live.connect(), at: live.path)
+            var rivals: [Task<Void, any Error>] = []
+            for _ in 0..<2 {
+                let rival = SharedCounter(try await live.connect(), at: live.path)
+                rivals.append(startTask { while true { try await rival.add(1) } })
+            }
+            defer { for rival in rivals { rival.cancel() } }
+            for _ in 0..<10 { try await counter.add(1, timeout: .seconds(1)) }
+        }
+    }
+
+    @Test("Concurrent updates through one handle lose no race against each other")
+    func oneHandle() async throws {
+        try await Live.run { live in
+            let (value, runs) = (SharedValue<Int32>(try await live.connect(), at: live.path), Shared(0))
+            let tasks = (0..<20).map { _ in
+                startTask {
+                    try await value.update { old in
+                        runs.change { $0 += 1 }
+                        return (old ?? 0) + 1
+                    }
+                }
+            }
+            for task in tasks { _ = try await task.value }
+            #expect(try await value.get()?.value == 20 && runs.value == 20)
+        }
+    }
+}

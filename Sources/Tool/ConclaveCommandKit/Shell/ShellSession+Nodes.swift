@@ -129,8 +129,13 @@ extension ShellSession {
         if arguments.has("s") { show(children.stat) }
     }
 
-    static func paths(of names: [String], below parent: String) -> [String] {
-        names.map { NodePath.text(of: $0, below: parent) }
+    private func listSubtree(_ path: String, _ client: ZooKeeperClient) async throws {
+        let output = LineBuffer(console)
+        defer { output.flush() }
+        try await SubtreeWalk(of: path, client).forEach { path, error in
+            if let error { throw error }
+            output.line(path)
+        }
     }
 
     func stat(_ arguments: ShellArguments) async throws {
@@ -177,14 +182,34 @@ extension ShellSession {
             if arguments.has("s") { show(stat) }
             return
         }
-        var pending = [path]
-        while let next = pending.popLast() {
-            // List the children before setting the ACL, because the new ACL may forbid listing them.
-            let names = try await client.children(of: next).names
-            pending.append(contentsOf: Self.paths(of: names, below: next).reversed())
-            let stat = try await client.setACL(of: next, to: acl, version: version)
+        // List all nodes before setting any ACL, because the new ACL may forbid listing them.
+        var paths: [String] = []
+        try await SubtreeWalk(of: path, client).forEach { path, error in
+            if let error { throw error }
+            paths.append(path)
+        }
+        // Nothing changes if the root refuses, and nothing after a node that has another version.
+        let single = version == nil ? 1 : paths.count
+        for path in paths.prefix(single) {
+            let stat = try await client.setACL(of: path, to: acl, version: version)
             if arguments.has("s") { show(stat) }
         }
+        var (count, failure) = (single, ZooKeeperError?.none)
+        try await SubtreeWalk.ask(Array(paths.dropFirst(single))) { path throws(ZooKeeperError) in
+            try await client.setACL(of: path, to: acl)
+        } take: { _, result in
+            switch result {
+            case .success(let stat):
+                count += 1
+                if arguments.has("s") { show(stat) }
+            case .failure(let error):
+                guard error.code == .noAuth else { throw error }
+                failure = failure ?? error
+            }
+        }
+        guard let failure else { return }
+        console.errorLine("\(count) of \(paths.count) nodes are set")
+        throw failure
     }
 
     // MARK: Many nodes

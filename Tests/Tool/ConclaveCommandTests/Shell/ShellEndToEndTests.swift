@@ -1,6 +1,7 @@
 import ConclaveClient
 import ConclaveCommandKit
 import ConclaveServer
+import Synchronization
 import TestFixtures
 import TestLanes
 import Testing
@@ -113,6 +114,31 @@ struct ShellEndToEndTests {
             #expect(await shell.run("deleteall /many -b 0")[1] == "-b argument must be a positive number: 0\n")
             #expect(await shell.run("deleteall /many -b 100") == ["", "", "0"])
             #expect(await shell.run("ls /many")[1] == "Node does not exist: /many\n")
+        }
+    }
+
+    @Test("The shell's recursive commands visit a tree depth first, with few listings")
+    func folders() async throws {
+        try await withShell { shell in
+            let folders = (10..<40).map { "/tree/\($0)" }
+            try await shell.fill("/tree", with: [])
+            for folder in folders { try await shell.fill(folder, with: ["a", "b"]) }
+            let steps = Mutex(0)
+            let listed = await ClientStep.$observer.withValue({ _ in steps.withLock { $0 += 1 } }) {
+                await shell.run("ls -R /tree")
+            }
+            #expect(listed[0] == "/tree\n" + folders.map { "\($0)\n\($0)/a\n\($0)/b\n" }.joined())
+            // Each of the three levels takes a request and its reply.
+            #expect(steps.withLock { $0 } == 6)
+            #expect(await shell.run("setAcl /tree/10 world:anyone:r")[2] == "0")
+            #expect(await shell.run("setAcl -R /tree/10 world:anyone:ra")[2] == "1")
+            #expect(await shell.run("getAcl /tree/10/a")[0] == "'world,'anyone\n: cdrwa\n")
+            #expect(await shell.run("setAcl -R /tree world:anyone:ra")[1].hasPrefix("90 of 91 nodes are set\n"))
+            // The new ACL forbids the listings that the command needs.
+            #expect(await shell.run("setAcl -R /tree/39 world:anyone:a") == ["", "", "0"])
+            #expect(await shell.run("getAcl /tree/39/b")[0] == "'world,'anyone\n: a\n")
+            #expect(await shell.run("setAcl -R /tree/39 world:anyone:r")[2] == "1")
+            #expect(await shell.run("setAcl -R /none world:anyone:r")[1] == "Node does not exist: /none\n")
         }
     }
 

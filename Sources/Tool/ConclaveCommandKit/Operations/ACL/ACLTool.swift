@@ -8,9 +8,6 @@ package enum ACLTool: ToolCommand {
         "--recursive", short: "-R", for: ["set": "also set the ACL of all nodes below PATH"])
     static let readable = OptionSpecification("--readable", for: ["check": "also list world-readable nodes"])
 
-    /// The number of nodes for which requests are sent concurrently.
-    private static let batch = 200
-
     package static let specification = CommandSpecification(
         "acl", summary: "find unprotected nodes, and set ACLs",
         actions: [
@@ -43,73 +40,41 @@ package enum ACLTool: ToolCommand {
                 }
                 return ExitCode.success
             }
-            var walk = Walk(client: client, root: root, console: context.console)
-            let paths = try await walk.paths()
+            var (paths, isComplete) = ([String](), true)
+            // The command continues past nodes that deny access.
+            func pass(_ error: ZooKeeperError) throws {
+                guard error.code == .noAuth else { throw error }
+                isComplete = false
+                context.console.errorLine("\(error)".visible())
+            }
+            try await SubtreeWalk(of: root, client).forEach { path, error in
+                paths.append(path)
+                try error.map(pass)
+            }
+            var count = 0
             if let list {
-                let done = try await walk.ask(paths) { try await client.setACL(of: $0, to: list).version }
-                context.console.errorLine("\(done.count) of \(paths.count) nodes are set")
-                return walk.isComplete ? ExitCode.success : ExitCode.failed
-            }
-            let countsReading = arguments.has(readable)
-            let open = try await walk.ask(paths) { path -> String? in
-                let acl = try await client.acl(of: path).acl
-                let isOpen = countsReading ? !acl.grantedToEverybody.isEmpty : acl.grantsChangesToEverybody
-                return isOpen ? "\(path.visible())\t\(acl.grantedToEverybody.letters)" : nil
-            }
-            for line in open { context.console.line(line) }
-            context.console.errorLine("\(open.count) of \(paths.count) nodes are open")
-            return open.isEmpty && walk.isComplete ? ExitCode.success : ExitCode.failed
-        }
-    }
-
-    /// Traverses a subtree, and continues past nodes that deny access. It keeps all paths in memory.
-    private struct Walk {
-        let client: ZooKeeperClient
-        let root: String
-        let console: Console
-        private(set) var isComplete = true
-
-        /// Returns all paths in the subtree, with parents before their children.
-        mutating func paths() async throws -> [String] {
-            var (all, level) = ([String](), [root])
-            while !level.isEmpty {
-                all += level
-                level = try await ask(level) { [client] path in
-                    try await client.children(of: path).names.map { (path == "/" ? "/" : path + "/") + $0 }
-                }.flatMap { $0 }
-            }
-            return all
-        }
-
-        /// Runs `question` for each path, and returns the results that are not `nil` in the order of the paths.
-        mutating func ask<Answer: Sendable>(
-            _ paths: [String], _ question: @escaping @Sendable (String) async throws -> Answer?
-        ) async throws -> [Answer] {
-            var answers: [Answer] = []
-            for start in stride(from: 0, to: paths.count, by: batch) {
-                let results = await withTaskGroup(of: (Int, Result<Answer?, any Error>).self) { group in
-                    for index in paths[start...].prefix(batch).indices {
-                        group.addTask {
-                            do { return (index, .success(try await question(paths[index]))) } catch {
-                                return (index, .failure(error))
-                            }
-                        }
-                    }
-                    return await group.reduce(into: []) { $0.append($1) }
+                try await SubtreeWalk.ask(paths) { path throws(ZooKeeperError) in
+                    try await client.setACL(of: path, to: list)
+                } take: { _, result in
+                    if case .failure(let error) = result { try pass(error) } else { count += 1 }
                 }
-                for (index, result) in results.sorted(by: { $0.0 < $1.0 }) {
-                    do { try result.get().map { answers.append($0) } } catch { try pass(error, at: paths[index]) }
+                context.console.errorLine("\(count) of \(paths.count) nodes are set")
+                return isComplete ? ExitCode.success : ExitCode.failed
+            }
+            try await SubtreeWalk.ask(paths) { path throws(ZooKeeperError) in
+                try await client.acl(of: path).acl
+            } take: { path, result in
+                switch result {
+                case .failure(let error): try pass(error)
+                case .success(let acl):
+                    guard arguments.has(readable) ? !acl.grantedToEverybody.isEmpty : acl.grantsChangesToEverybody
+                    else { return }
+                    context.console.line("\(path.visible())\t\(acl.grantedToEverybody.letters)")
+                    count += 1
                 }
             }
-            return answers
-        }
-
-        private mutating func pass(_ error: any Error, at path: String) throws {
-            let code = (error as? ZooKeeperError)?.code
-            if code == .noNode, path != root { return }
-            guard code == .noAuth else { throw error }
-            isComplete = false
-            console.errorLine("\(error)".visible())
+            context.console.errorLine("\(count) of \(paths.count) nodes are open")
+            return count == 0 && isComplete ? ExitCode.success : ExitCode.failed
         }
     }
 }

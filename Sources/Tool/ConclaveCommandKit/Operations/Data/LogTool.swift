@@ -28,14 +28,17 @@ package enum LogTool: ToolCommand {
         let console = context.console
         let printer = TransactionPrinter(
             isVerbose: arguments.has(verbose), style: arguments.has(json) ? .plain : console.style)
+        let (isQuiet, isJSON) = (arguments.has(quiet), arguments.has(json))
         let report: StoredFile.LogReport
         do {
+            let output = LineBuffer(console)
+            defer { output.flush() }
             report = try StoredFile.readLog(path, disk: FileDisk()) { offset, length, transaction in
-                if arguments.has(quiet) { return }
-                if arguments.has(json) {
-                    console.line(printer.json(transaction, offset: offset, length: length).text)
+                if isQuiet { return }
+                if isJSON {
+                    output.line(printer.json(transaction, offset: offset, length: length).text)
                 } else {
-                    for line in printer.lines(transaction) { console.line(line) }
+                    for line in printer.lines(transaction) { output.line(line) }
                 }
             }
         } catch {

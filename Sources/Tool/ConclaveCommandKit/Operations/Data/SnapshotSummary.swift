@@ -16,6 +16,8 @@ struct SnapshotSummary: RecoveryTarget {
     }
 
     private let console: Console
+    /// The lines about single nodes and ACLs.
+    let details: LineBuffer
     private let isVerbose: Bool
     private let isJSON: Bool
     private var sessions: [(id: SessionID, timeoutMilliseconds: Int32)] = []
@@ -33,6 +35,7 @@ struct SnapshotSummary: RecoveryTarget {
 
     init(console: Console, isVerbose: Bool, isJSON: Bool) {
         self.console = console
+        details = LineBuffer(console)
         self.isVerbose = isVerbose
         self.isJSON = isJSON
     }
@@ -47,7 +50,7 @@ struct SnapshotSummary: RecoveryTarget {
         aclCount += 1
         guard isVerbose, !isJSON else { return }
         let text = acl.map { "\($0.identity.scheme):\($0.identity.id):\($0.permissions.letters)" }
-        console.line("acl \(key): " + text.joined(separator: ","))
+        details.line("acl \(key): " + text.joined(separator: ","))
     }
 
     mutating func node(path: Span<UInt8>, data: Span<UInt8>?, aclKey: Int64, stat: StoredStat) -> Bool {
@@ -56,7 +59,9 @@ struct SnapshotSummary: RecoveryTarget {
         dataBytes += Int64(size)
         newest = max(newest, max(stat.mzxid, stat.pzxid))
         if size > largest?.bytes ?? 0 { largest = (text, size) }
-        if let folder = text.split(separator: "/").first { subtrees[String(folder), default: Subtree()].add(size) }
+        if let folder = text.utf8.split(separator: UInt8(ascii: "/"), maxSplits: 1).first {
+            subtrees[String(decoding: folder, as: UTF8.self), default: Subtree()].add(size)
+        }
         // A snapshot does not record whether extended types were enabled. Assume that they were, because only extended
         // types use owner values with their prefix.
         let owner = NodeOwner(stored: stat.owner, extendedTypes: true)
@@ -74,10 +79,8 @@ struct SnapshotSummary: RecoveryTarget {
     }
 
     private static func copy(_ span: Span<UInt8>) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(span.count)
-        for index in span.indices { bytes.append(span[index]) }
-        return bytes
+        // SAFETY: The pointer does not leave the closure.
+        span.withUnsafeBufferPointer { Array($0) }
     }
 
     func endSnapshot(zxid: Zxid, digest: (zxid: Zxid, digest: TreeDigest)?) {}
@@ -96,13 +99,13 @@ struct SnapshotSummary: RecoveryTarget {
                 ("version", .integer(Int64(stat.version))), ("childCreates", .integer(Int64(stat.childCreates))),
                 ("aclVersion", .integer(Int64(stat.aversion))), ("owner", .string(Self.text(owner))),
             ]
-            return console.line(JSON.object(members).text)
+            return details.line(JSON.object(members).text)
         }
-        console.line(console.style.bold(path))
+        details.line(console.style.bold(path))
         var line = "    czxid \(stat.czxid)  mzxid \(stat.mzxid)  pzxid \(stat.pzxid)  version \(stat.version)"
         line += "  children ever \(stat.childCreates)  acl \(aclKey)  " + Self.text(owner)
-        console.line(console.style.dim(line))
-        console.line("    " + (data.map { DataText.preview($0) } ?? "null"))
+        details.line(console.style.dim(line))
+        details.line("    " + (data.map { DataText.preview($0) } ?? "null"))
     }
 
     private static func text(_ owner: NodeOwner) -> String {
@@ -115,6 +118,7 @@ struct SnapshotSummary: RecoveryTarget {
     }
 
     func finish(_ report: StoredFile.SnapshotReport) {
+        details.flush()
         if isJSON { return console.line(summary(report).text) }
         let style = console.style
         var rows = [

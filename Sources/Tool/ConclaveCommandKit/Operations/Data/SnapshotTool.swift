@@ -36,6 +36,7 @@ package enum SnapshotTool: ToolCommand {
             target.finish(report)
             return ExitCode.success
         } catch {
+            target.details.flush()
             if arguments.has(json) {
                 let members: [(key: String, value: JSON)] = [
                     ("state", "damaged"), ("reason", .string(error.message)),

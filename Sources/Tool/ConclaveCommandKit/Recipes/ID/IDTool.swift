@@ -16,6 +16,8 @@ package enum IDTool: ToolCommand {
         options: [block] + ConnectionOptions.all, arguments: 1...2, statuses: ConnectionOptions.statuses)
 
     private static let countLimit = 1_000_000
+    /// How many ids are requested at the same time.
+    private static let batchLimit = 2_000
 
     package static func run(_ arguments: Arguments, _ context: ToolContext) async throws -> Int32 {
         let path = try arguments.path(at: 0, allowsRoot: true)
@@ -29,8 +31,25 @@ package enum IDTool: ToolCommand {
         }
         let size = try arguments.integer(block, in: 1...countLimit)
         return try await ConnectionOptions.withClient(arguments, context) { client in
-            let ids = SequentialIDs(client, at: path, form: size.map { .blocks(of: $0) } ?? .sequentialNodes())
-            for _ in 0..<count { context.console.line("\(try await ids.next())") }
+            // All the blocks that the ids need are reserved with one write.
+            let form = size.map { SequentialIDs.Form.blocks(of: (count + $0 - 1) / $0 * $0) }
+            let ids = SequentialIDs(client, at: path, form: form ?? .sequentialNodes())
+            let output = LineBuffer(context.console)
+            defer { output.flush() }
+            var drawn = 0
+            while drawn < count {
+                // The first call prepares the path. Later ones run concurrently, so that they share transactions.
+                let batch = drawn == 0 || size != nil ? 1 : min(count - drawn, batchLimit)
+                let results =
+                    batch == 1
+                    ? [.success(try await ids.next())]
+                    : await concurrently(Array(0..<batch)) { _ throws(ZooKeeperError) in try await ids.next() }
+                // The ids that were drawn are printed even if other calls have failed, whose error is thrown next.
+                for id in results.compactMap({ try? $0.get() }).sorted() { output.line("\(id)") }
+                for case .failure(let error) in results { throw error }
+                drawn += batch
+            }
+            output.flush()
             await ids.waitUntilClean()
             return ExitCode.success
         }

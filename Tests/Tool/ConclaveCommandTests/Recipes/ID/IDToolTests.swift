@@ -23,4 +23,16 @@ struct IDToolTests {
             #expect(await tool.run("id", "/ids/a", "0").status == 2)
         }
     }
+
+    @Test("`id` prints many ids in order, and draws them with few writes", arguments: [[], ["--block", "7"]])
+    func many(options: [String]) async throws {
+        try await withServer { server in
+            let output = await ToolFixture(server: server.connectString).run(["id", "/ids", "2100"] + options).output
+            #expect(output == (0..<2_100).map { "\($0)\n" }.joined())
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let (first, next) = (try #require(try await client.exists("/ids")), try await client.create("/next"))
+                #expect(next.stat.czxid.rawValue - first.czxid.rawValue < (options.isEmpty ? 1_000 : 10))
+            }
+        }
+    }
 }

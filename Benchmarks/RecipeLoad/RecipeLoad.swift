@@ -23,10 +23,12 @@ struct RecipeLoad {
     private static let recipe = OptionSpecification(
         "--recipe", value: "NAME", repeats: true, help: "a recipe of the soak (all)")
     private static let clients = OptionSpecification("--clients", value: "N", help: "the clients of the soak (4)")
+    private static let trust = OptionSpecification(
+        "--trust", value: "FILE", help: "connect with TLS, and trust the certificates in this file")
     private static let specification = CommandSpecification(
         "recipe-load", summary: "puts one recipe under load at a server or an ensemble and prints its figure",
         usage: "NAME --server HOSTS [options]",
-        options: [server, seconds, rate, timeout, waiters, process, json, recipe, clients],
+        options: [server, seconds, rate, timeout, waiters, process, json, recipe, clients, trust],
         arguments: 1...1)
 
     static let help = """
@@ -64,6 +66,7 @@ struct RecipeLoad {
                 environment.arrivalTimeout = .milliseconds(limit)
             }
             environment.waiterLimit = try given.integer(waiters, in: 1...1_000_000)
+            environment.tls = given.text(trust).map { ZooKeeperClient.TLS(trustFile: $0) }
             let pids = given.texts(process).compactMap { Int32($0) }
             environment.processes = ServerProcess(pids: pids)
             guard pids.count == given.texts(process).count,
@@ -97,7 +100,8 @@ struct RecipeLoad {
 
     private static func run(_ measurement: RecipeMeasurement, in environment: RecipeEnvironment, asJSON: Bool) async {
         do {
-            let client = try await ZooKeeperClient.connect(to: environment.servers)
+            let client = try await ZooKeeperClient.connect(
+                to: environment.servers, options: .init(tls: environment.tls))
             try await client.ensurePath(environment.folder)
             let figure = try await measurement.run(environment)
             if asJSON {

@@ -16,6 +16,8 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.atomic.DistributedAtomicLong;
 import org.apache.curator.framework.recipes.barriers.DistributedDoubleBarrier;
+import org.apache.curator.framework.recipes.cache.CuratorCache;
+import org.apache.curator.framework.recipes.cache.CuratorCacheListener;
 import org.apache.curator.framework.recipes.cache.NodeCache;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
@@ -30,6 +32,10 @@ import org.apache.curator.framework.recipes.queue.QueueSerializer;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.apache.curator.retry.RetryOneTime;
+import org.apache.curator.x.discovery.ServiceDiscovery;
+import org.apache.curator.x.discovery.ServiceDiscoveryBuilder;
+import org.apache.curator.x.discovery.ServiceInstance;
+import org.apache.curator.x.discovery.ServiceProvider;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Op;
@@ -95,6 +101,10 @@ public final class CuratorLoad {
         else if (name.equals("counter")) counter(name, 1);
         else if (name.equals("counter-64")) counter(name, 64);
         else if (name.equals("fanout-1000")) fanOut(name, 20, 50);
+        else if (name.startsWith("crowd-counter-")) adders(name, size(name));
+        else if (name.startsWith("crowd-barrier-")) barrier(name, size(name));
+        else if (name.startsWith("crowd-pick-") || name.startsWith("crowd-directory-")) discovery(name, size(name));
+        else if (name.startsWith("crowd-cache-")) cache(name, size(name));
         else {
             System.err.println("CuratorLoad: " + name + " is not known");
             System.exit(2);
@@ -424,6 +434,77 @@ public final class CuratorLoad {
         tell(name, rate(Collections.nCopies(threads, () -> {
             while (!counter.increment().succeeded()) Thread.yield();
         })), "/s");
+    }
+
+    private static int size(String name) { return Integer.parseInt(name.substring(name.lastIndexOf('-') + 1)); }
+
+    /** An addition that is still waiting at the end counts as far as it has got, so that a starved session shows. */
+    private static void adders(String name, int sessions) throws Exception {
+        List<Step> steps = new ArrayList<>();
+        List<AtomicLong> starts = new ArrayList<>();
+        AtomicLong longest = new AtomicLong();
+        for (CuratorFramework client : clients(sessions)) {
+            DistributedAtomicLong counter =
+                new DistributedAtomicLong(client, folder + "/counter", new ExponentialBackoffRetry(1, 8));
+            AtomicLong start = new AtomicLong(Long.MAX_VALUE);
+            starts.add(start);
+            steps.add(() -> {
+                start.set(System.nanoTime());
+                while (!counter.increment().succeeded()) Thread.yield();
+                longest.accumulateAndGet(System.nanoTime() - start.get(), Math::max);
+            });
+        }
+        double rate = rate(steps);
+        for (AtomicLong start : starts) longest.accumulateAndGet(System.nanoTime() - start.get(), Math::max);
+        if (name.contains("-wait-")) tell(name, longest.get() / 1e6, "ms"); else tell(name, rate, "/s");
+    }
+
+    private static void discovery(String name, int count) throws Exception {
+        ServiceDiscovery<String> registry = ServiceDiscoveryBuilder.builder(String.class).client(client()).basePath(folder).build();
+        for (int i = 0; i < count; i++) {
+            registry.registerService(ServiceInstance.<String>builder().name("orders").address("10.0.0.7").port(8080).build());
+        }
+        ServiceDiscovery<String> services = ServiceDiscoveryBuilder.builder(String.class).client(client()).basePath(folder).build();
+        List<Double> times = new ArrayList<>();
+        for (int round = 0; round <= 5; round++) {
+            long begin = System.nanoTime();
+            try (ServiceProvider<String> provider = services.serviceProviderBuilder().serviceName("orders").build()) {
+                provider.start();
+                if (provider.getInstance() == null) throw new IllegalStateException("the directory is empty");
+                if (round > 0) times.add((System.nanoTime() - begin) / 1e6);
+                if (!name.startsWith("crowd-pick-")) continue;
+                long picks = 0, start = System.nanoTime();
+                while (System.nanoTime() - start < seconds * 1e9) {
+                    for (int i = 0; i < 100; i++) if (provider.getInstance() != null) picks++;
+                }
+                tell(name, picks / ((System.nanoTime() - start) / 1e9), "/s");
+                return;
+            }
+        }
+        tell(name, median(times), "ms");
+    }
+
+    private static void cache(String name, int count) throws Exception {
+        CuratorFramework client = client();
+        for (int first = 0; first < count; first += 1_000) {
+            List<Op> creates = new ArrayList<>();
+            for (int i = first; i < Math.min(first + 1_000, count); i++) {
+                creates.add(Op.create(folder + "/" + i, new byte[100], ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT));
+            }
+            client.getZookeeperClient().getZooKeeper().multi(creates);
+        }
+        List<Double> times = new ArrayList<>();
+        for (int round = 0; round <= 5; round++) {
+            long begin = System.nanoTime();
+            CountDownLatch loaded = new CountDownLatch(1);
+            try (CuratorCache cache = CuratorCache.build(client, folder)) {
+                cache.listenable().addListener(CuratorCacheListener.builder().forInitialized(loaded::countDown).build());
+                cache.start();
+                loaded.await();
+                if (round > 0) times.add((System.nanoTime() - begin) / 1e6);
+            }
+        }
+        tell(name, median(times), "ms");
     }
 
     private static void fanOut(String name, int sessions, int each) throws Exception {

@@ -25,11 +25,11 @@ def last_line(text: str, status: int | None) -> str:
 class RecipeLoad:
     """Conclave's `recipe-load`, which starts anew for each measurement."""
 
-    def __init__(self, path: str, seconds: float, renames: tuple[str, str] = ("", "")) -> None:
-        self.path, self.seconds, self.renames = path, seconds, renames
+    def __init__(self, path: str, seconds: float, renames: tuple[str, str] = ("", ""), options: Sequence[str] = ()) -> None:
+        self.path, self.seconds, self.renames, self.options = path, seconds, renames, options
 
     def measure(self, load: str, hosts: str, limit: float) -> tuple[float, str]:
-        words = [self.path, load.replace(*self.renames), "--server", hosts, "--seconds", str(self.seconds)]
+        words = [self.path, load.replace(*self.renames), "--server", hosts, "--seconds", str(self.seconds), *self.options]
         try:
             done = subprocess.run(words, capture_output=True, text=True, timeout=limit, check=False)
         except subprocess.TimeoutExpired:

@@ -16,6 +16,8 @@ package struct RecipeFigure: Encodable, Sendable {
         case bytes = "B"
         /// Less is better.
         case requests = "req"
+        /// A multiple of a reference time. Less is better.
+        case ratio = "x"
     }
 
     package let value: Double
@@ -61,14 +63,16 @@ package struct RecipeMeasurement: Sendable {
     /// All measurements, including those that take long, leave many nodes behind or need a relay.
     package static let all: [RecipeMeasurement] = [
         suite, crowdedLocks, crowdedReadWriteLocks, [concurrentPuts, concurrentIDs], fleets, roundTrips, bytes,
-        jobOutages,
+        jobOutages, crowds,
         ArrivingRecipe.allCases.map(\.capacity), ArrivingRecipe.allCases.map(\.arrivals),
     ].flatMap(\.self)
 
     /// The item that the measurements put into queues.
     static let item = [UInt8](repeating: 0, count: 100)
 
-    package static func named(_ name: String) -> RecipeMeasurement? { all.first { $0.name == name } }
+    package static func named(_ name: String) -> RecipeMeasurement? {
+        all.first { $0.name == name } ?? crowd(named: name)
+    }
 }
 
 /// Where and how long to measure.
@@ -85,6 +89,8 @@ package struct RecipeEnvironment: Sendable {
     package var arrivalTimeout = Duration.milliseconds(200)
     /// The clients' option `maximumWaitersPerPath`.
     package var waiterLimit: Int?
+    /// The TLS settings of all clients, if the servers need them.
+    package var tls: ZooKeeperClient.TLS?
     /// An open-loop load calls this closure at the moment from which its timeline counts.
     package var onFirstArrival: @Sendable () -> Void = {}
 
@@ -103,6 +109,7 @@ package struct RecipeEnvironment: Sendable {
         var options = ZooKeeperClient.Options()
         options.sessionTimeout = .seconds(30)
         options.instruments = instruments
+        options.tls = tls
         options.maximumWaitersPerPath = waiterLimit
         var clients: [ZooKeeperClient] = []
         // Sessions that are opened together share a sync of the log.

@@ -47,7 +47,8 @@ struct CostTableTests {
     @Test("No recipe needs more requests, bytes or notifications than its limit in any situation")
     func costs() async throws {
         var counts: [CountLimits.Row] = []
-        for one in WaitingRecipe.all.flatMap(\.cases) + CostCase.others + CostedQueue.allCases.flatMap(\.cases) {
+        let cases = WaitingRecipe.all.flatMap(\.cases) + CostCase.others + CostCase.fleets
+        for one in cases + CostedQueue.allCases.flatMap(\.cases) {
             for size in [one.size, 10 * one.size] {
                 async let plain = Self.count(one, size: size, hasExtensions: false)
                 counts += [try await Self.count(one, size: size, hasExtensions: true), try await plain]

@@ -47,7 +47,8 @@ final class QueueCore<Item: QueueItem>: QueuePart {
             let room = try await putter.countRoom().room
             let most = min(limit - count, RecipeLimits.putBatch.value, room.places)
             guard most > 0 else { break }
-            let reservation = settings.limit == nil ? [] : [room.reservation(in: nodes, acl: settings.acl)]
+            let acl = try await putter.acl(forReserving: settings.limit == nil ? nil : room)
+            let reservation = settings.limit == nil ? [] : [room.reservation(in: nodes, acl: acl)]
             do throws(ZooKeeperError) {
                 let moved = try await letters.taker.moveFirst(upTo: most) { [self] drawn throws(ZooKeeperError) in
                     let records = keepsPlaces ? try await letters.browser.records(of: drawn.map(\.candidate)) : []

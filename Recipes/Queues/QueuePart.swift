@@ -18,6 +18,19 @@ extension QueuePart {
         try await makeAttempt().recover(from: error)
     }
 
+    /// Returns the ACL for the lasting nodes that all clients of the queue need. If the queue is open to everybody, so
+    /// are these nodes, even if their creator has a login.
+    func sharedACL() async throws(ZooKeeperError) -> [ACL] {
+        do throws(ZooKeeperError) {
+            let open = try await client.acl(of: nodes.items).acl.filter {
+                $0.identity == .anyone && $0.permissions.isSuperset(of: [.read, .write, .create, .delete])
+            }
+            return open.isEmpty ? settings.acl : open
+        } catch let error where error.code == .noNode || error.isRefusal {
+            return settings.acl
+        }
+    }
+
     /// Reports an error that no call of the queue throws.
     func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
         client.report(error, of: "queue", at: settings.path, consequence())

@@ -22,7 +22,7 @@ extension QueueTransactions {
             let task = client.cleaner.repair("record why an item has failed", at: letter) {
                 [self] client throws(ZooKeeperError) in
                 do throws(ZooKeeperError) {
-                    _ = try await perform([.create(record, data, acl: settings.acl)])
+                    _ = try await perform([.create(record, data, acl: settings.acl)], parentsACL: sharedACL())
                 } catch let error where error.code == .nodeExists {
                     try await client.setData(at: record, to: data)
                 }

@@ -10,6 +10,7 @@ import Synchronization
 final class EarlierPauses: QueuePart {
     private let paused: PausedItems
     private let folder = Mutex<(exists: Bool, change: Watch)?>(nil)
+    private let sweeps = OncePerInterval(.seconds(1))
 
     init(_ paused: PausedItems) { self.paused = paused }
 
@@ -28,10 +29,35 @@ final class EarlierPauses: QueuePart {
                 for case (let item, let record?) in zip(delivered, records) {
                     if try await convert(item, record) { gone.append(item) }
                 }
+                // A consumer that has stopped has probably left more of them, which must not delay the healthy jobs.
+                if !gone.isEmpty, sweeps.take(at: NodeName(nodes.items), now: client.runtime.now) {
+                    try await convertAll(except: gone)
+                }
                 return gone
             }
         } catch {
             throw error.withoutWrite
+        }
+    }
+
+    /// Converts the pauses of all items that have no claim, many at a time.
+    private func convertAll(except done: [QueueCandidate]) async throws(ZooKeeperError) {
+        let claims = try await client.childrenIfPresent(of: nodes.claims)
+        let (skipped, suffix) = (Set(names: claims + done.map(\.name.text)), QueueNodes.earlierPauseSuffix)
+        let names = try await client.childrenIfPresent(of: nodes.earlierPauses)
+            .compactMap { QueueItemName(String($0.dropLast(suffix.count)), ordering: settings.ordering) }
+            .filter { !skipped.contains($0.text) }
+        let width = RecipeLimits.resumedAtOnce.value
+        for start in stride(from: 0, to: names.count, by: width) {
+            let round = names[start...].prefix(width)
+            let found = try await client.dataOfMany(round.map(nodes.item) + round.map(nodes.earlierPause))
+            await withDiscardingTaskGroup { group in
+                for case (let name, (let node?, let record?)) in zip(round, zip(found, found.dropFirst(round.count)))
+                where node.stat.version > 0 {
+                    // After an error, the pause is converted when a consumer draws its item.
+                    group.addTask { _ = try? await self.convert(QueueCandidate(name, node), record) }
+                }
+            }
         }
     }
 

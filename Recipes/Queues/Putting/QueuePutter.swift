@@ -40,6 +40,12 @@ final class QueuePutter: QueuePart {
         return (room, length.queue == nil)
     }
 
+    /// Returns the ACL for a transaction that may have to create the node `_limit`.
+    func acl(forReserving room: QueueRoom?) async throws(ZooKeeperError) -> [ACL] {
+        guard let room, room.version == nil else { return settings.acl }
+        return try await makeAttempt().repeating { () throws(ZooKeeperError) in try await sharedACL() }
+    }
+
     private func requireSequenceNumbers(_ queue: Stat?) throws(ZooKeeperError) {
         let areLeft = QueueAdmission.hasSequenceNumbers(queue)
         producer.admission.withLock { $0.hasSequenceNumbers = areLeft }
@@ -224,8 +230,9 @@ final class QueuePutter: QueuePart {
         _ tickets: inout [BatchTicket<QueuePut<Kind>>], reserving room: QueueRoom?, isFirst: Bool
     ) async throws(ZooKeeperError) {
         let padding = QueuePadding.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
-        let reservation = room.map { [$0.reservation(in: nodes, acl: settings.acl)] } ?? []
-        let results = try await transactions.performOnce(padding: padding, isFirst: isFirst) {
+        let acl = try await acl(forReserving: room)
+        let reservation = room.map { [$0.reservation(in: nodes, acl: acl)] } ?? []
+        let results = try await transactions.performOnce(padding: padding, isFirst: isFirst, parentsACL: acl) {
             tickets = tickets.filter(\.isAwaited)
             return reservation + tickets.flatMap(\.call.creates)
         }

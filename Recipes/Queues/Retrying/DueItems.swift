@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import Synchronization
 
 /// Follows a queue's index of due times, and returns the paused items to the line when they are due.
@@ -14,13 +15,14 @@ final class DueItems: QueuePart {
         /// The wall time at which the index has to be read again, even if it has not changed.
         var next: Int64? = 0
         var restsUntil = Instant.start
-        var totals = (passes: 0, returned: 0)
+        var returned = 0
+        /// Fires when the running pass has ended or has filled two more rounds; `nil` if no pass is running.
+        var progress: OneShot<Result<Void, ZooKeeperError>>?
         var onChange: (@Sendable () -> Void)?
     }
 
     let paused: PausedItems
     private let state = Mutex(State())
-    private let turn = FairMutex()
 
     init(_ paused: PausedItems) { self.paused = paused }
 
@@ -36,26 +38,35 @@ final class DueItems: QueuePart {
     /// Calls `action` whenever the index changes. It replaces an earlier action.
     func whenChanged(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
-    /// Moves the items that are due back into the line, and returns their number. Concurrent calls share one pass.
+    /// Moves items that are due back into the line, and returns their number. Concurrent calls share one pass over the
+    /// index. It has its own task, so that the calls need not wait for all of a large number of items.
     @discardableResult
     func returnToLine() async throws(ZooKeeperError) -> Int {
         guard let wait = timeUntilDue, wait <= .zero else { return 0 }
-        let before = state.withLock { $0.totals }
-        try await turn.take(by: .never, path: settings.path)
-        defer { turn.pass() }
-        if state.withLock({ $0.totals.passes }) == before.passes {
-            try await awaitConnection()
-            let next = try await makeAttempt().repeating { () throws(ZooKeeperError) -> Int64? in
-                state.withLock { ($0.next, $0.hasChanged) = (0, false) }
-                do throws(ZooKeeperError) {
-                    return try await visit(nodes.due, from: 0, spans: QueueNodes.dueSpans[...])
-                } catch {
-                    return try retryTime(after: error)
-                }
-            }
-            state.withLock { ($0.next, $0.totals.passes) = (next, before.passes + 1) }
+        let before = state.withLock { $0.returned }
+        try await awaitConnection()
+        try await makeAttempt().repeating { () throws(ZooKeeperError) in
+            let new = OneShot<Result<Void, ZooKeeperError>>()
+            let running = state.withLock { state in exchange(&state.progress, with: state.progress ?? new) }
+            if running == nil { Task(executorPreference: client.runtime.executor) { await self.makePass() } }
+            // The wait throws only when the task is cancelled.
+            try ((try? await (running ?? new).wait()) ?? .failure(ZooKeeperError(.cancelled, path: nodes.items))).get()
         }
-        return state.withLock { $0.totals.returned } - before.returned
+        return state.withLock { $0.returned } - before
+    }
+
+    private func makePass() async {
+        state.withLock { ($0.next, $0.hasChanged) = (0, false) }
+        let outcome: Result<Int64?, ZooKeeperError>
+        do {
+            outcome = .success(try await visit(nodes.due, from: 0, spans: QueueNodes.dueSpans[...]))
+        } catch {
+            outcome = Result { () throws(ZooKeeperError) in try retryTime(after: error) }
+        }
+        state.withLock { state in
+            if case .success(let next) = outcome { state.next = next }
+            return state.progress.take()
+        }?.fire(outcome.map { _ in })
     }
 
     /// Resumes the due items below a folder that begins at the time `start`, and whose children span `spans.first`.
@@ -74,16 +85,23 @@ final class DueItems: QueuePart {
                 if time <= now - span, knownNames(below: path) == [] { try? await client.delete(path) }
             }
         } else {
-            // Competing clients try different items first, and do not list a crowded second for each millisecond.
-            var random = RuntimeRandom(client.runtime)
-            let (entries, width) = (due.map(\.1).shuffled(using: &random), RecipeLimits.resumedAtOnce.value)
-            for first in stride(from: 0, to: entries.count, by: width) {
+            let width = RecipeLimits.resumedAtOnce.value
+            var (entries, random) = (due.map(\.1)[...], RuntimeRandom(client.runtime))
+            while !entries.isEmpty {
+                let (round, before) = (entries.prefix(width), state.withLock { $0.returned })
                 let errors = await withTaskGroup(of: ZooKeeperError?.self) { group in
-                    for entry in entries[first...].prefix(width) { group.addTask { await self.resume(entry, folder) } }
+                    for entry in round { group.addTask { await self.resume(entry, folder) } }
                     return await group.reduce(into: [ZooKeeperError?]()) { $0.append($1) }
                 }
                 for case let error? in errors { next.append(try retryTime(after: error)) }
+                entries = entries.dropFirst(round.count)
+                let after = state.withLock { $0.returned }
+                // The earliest items come first, until another client competes for them.
+                if after - before < round.count { entries.shuffle(using: &random) }
+                guard after / (2 * width) > before / (2 * width) else { continue }
+                state.withLock { exchange(&$0.progress, with: OneShot()) }?.fire(.success(()))
             }
+            // A crowded second is not listed again for each of its milliseconds.
             let rest = Duration.milliseconds(children.count > RecipeLimits.readBatch.value ? 100 : 0)
             state.withLock { $0.restsUntil = max($0.restsUntil, client.runtime.now.advanced(by: rest)) }
         }
@@ -95,7 +113,7 @@ final class DueItems: QueuePart {
         guard let name = nodes.item(ofDueEntry: entry, ordering: settings.ordering) else { return nil }
         do throws(ZooKeeperError) {
             if try await paused.resume(name, entry: entry) {
-                state.withLock { $0.totals.returned += 1 }
+                state.withLock { $0.returned += 1 }
             } else if knownNames(below: folder) != nil {
                 // No other client has removed the entry, so its record was deleted by hand.
                 try await client.deleteIfPresent(entry)
@@ -108,7 +126,7 @@ final class DueItems: QueuePart {
 
     /// Rethrows an error that interrupts the whole pass. Reports any other, and returns when to try again.
     private func retryTime(after error: ZooKeeperError) throws(ZooKeeperError) -> Int64 {
-        if Cleaner.retries(after: error) || error.isSessionOver || error.code == .cancelled { throw error.withoutWrite }
+        if Cleaner.retries(after: error) || error.isSessionOver { throw error.withoutWrite }
         report(error, "a paused item cannot return to the queue yet")
         return client.runtime.wallTime.milliseconds(after: .seconds(1))
     }
@@ -120,23 +138,22 @@ final class DueItems: QueuePart {
     /// Lists and watches a folder, unless its last listing is still current.
     private func names(below folder: String) async throws(ZooKeeperError) -> [String] {
         if let known = knownNames(below: folder) { return known }
-        // Most queues have no index, which a single request shows and watches.
-        if folder == nodes.due, case (nil, let creation) = try await client.watchExists(folder) {
-            return keep([], below: folder, until: creation)
-        }
+        let listing: (names: [String], change: Watch)
         do throws(ZooKeeperError) {
-            let (children, change) = try await client.watchChildren(of: folder)
-            return keep(children.names, below: folder, until: change)
+            // Most queues have no index, which a single request shows and watches.
+            if folder == nodes.due, case (nil, let creation) = try await client.watchExists(folder) {
+                listing = ([], creation)
+            } else {
+                let (children, change) = try await client.watchChildren(of: folder)
+                listing = (children.names, change)
+            }
         } catch let error where error.code == .noNode {
             forget(folder)
             return []
         }
-    }
-
-    private func keep(_ names: [String], below folder: String, until change: Watch) -> [String] {
-        state.withLock { $0.listings.append((folder, names, change)) }
-        change.whenSettled { [weak self] in self?.forget(folder) }
-        return names
+        state.withLock { $0.listings.append((folder, listing.names, listing.change)) }
+        listing.change.whenSettled { [weak self] in self?.forget(folder) }
+        return listing.names
     }
 
     private func forget(_ folder: String) {

@@ -24,7 +24,7 @@ final class PausedItems: QueuePart {
     ) async throws(ZooKeeperError) {
         // The clock's reading is rounded down, so one more millisecond keeps the pause from ending early.
         let (due, path) = (client.runtime.wallTime.milliseconds(after: pause + .milliseconds(1)), nodes.item(item.name))
-        let acl = try await copyableACL(of: path)
+        let (acl, shared) = (try await copyableACL(of: path), try await sharedACL())
         if !mayCreateItems.load(ordering: .relaxed) {
             do throws(ZooKeeperError) {
                 // This transaction cannot succeed, but servers check the permission before they notice that.
@@ -41,8 +41,8 @@ final class PausedItems: QueuePart {
         _ = try await transactions.perform(
             Array(repeating: .check(path, version: nil), count: padding) + removal + [
                 .create(nodes.paused(item.name), record.data, acl: acl),
-                .create(nodes.dueEntry(item.name, at: due), [], acl: settings.acl),
-            ], on: [item])
+                .create(nodes.dueEntry(item.name, at: due), [], acl: shared),
+            ], on: [item], parentsACL: shared)
     }
 
     /// Moves an item back into the line. Returns `false` if its record or its entry in the index has gone.

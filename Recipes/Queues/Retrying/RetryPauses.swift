@@ -9,7 +9,7 @@ public struct RetryPauses: Hashable, Sendable {
     /// The longest pause.
     public var longest: Duration
 
-    /// Creates a backoff policy. By default the pauses grow from one second to five minutes.
+    /// Creates the pauses. By default the pauses grow from one second to five minutes.
     public init(first: Duration = .seconds(1), longest: Duration = .seconds(300)) {
         self.first = max(.zero, first)
         self.longest = max(.zero, longest)
@@ -20,11 +20,7 @@ public struct RetryPauses: Hashable, Sendable {
 
     /// Returns how long an item waits after its delivery number `count`, counted from 1, has failed.
     package func pause(afterDelivery count: Int) -> Duration {
-        var (pause, left) = (first, count - 1)
-        while left > 0, pause > .zero, pause < longest {
-            pause *= 4
-            left -= 1
-        }
-        return min(pause, longest)
+        // After 64 steps, even the shortest pause has outgrown any limit.
+        (1..<max(1, min(count, 65))).reduce(min(first, longest)) { pause, _ in min(pause * 4, longest) }
     }
 }

@@ -43,15 +43,16 @@ struct QueueStamp: Sendable {
                 return QueueStamp(queue: node.stat, checks: [])
             }
             do throws(ZooKeeperError) {
+                let acl = try await part.sharedACL()
                 if case .failed(let error) = results[1] {
                     guard error.code == .noNode else { throw error }
-                    try await Parents.make(nodes.stamp, with: client, mode: .container, acl: part.settings.acl)
+                    try await Parents.make(nodes.stamp, with: client, mode: .container, acl: acl)
                 }
                 let first: WriteOperation =
                     version == 0 ? .setData(nodes.items, node.data, version: 0) : .check(nodes.items, version: version)
                 let removals = names.map { WriteOperation.delete(NodePath.text(of: $0, below: nodes.stamp)) }
                 let done = try await client.transaction(
-                    [first] + removals + [.create(path, [], acl: part.settings.acl)])
+                    [first] + removals + [.create(path, [], acl: acl)])
                 // Unless the reply shows that the node is still the same, the stamp is read again.
                 if case .dataSet(let queue)? = done.first, queue.czxid == node.stat.czxid { return stamp(queue) }
             } catch let error where [.badVersion, .noNode, .nodeExists].contains(error.code) {

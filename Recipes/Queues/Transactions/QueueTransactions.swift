@@ -23,13 +23,16 @@ final class QueueTransactions: QueuePart {
     ///   - wanted: the operations, evaluated again each time the transaction is sent.
     ///   - candidates: the items that the transaction takes, claims or moves.
     ///   - isFirst: whether the queue was found not to exist.
+    ///   - parentsACL: the ACL for missing parents, if it is not that of this client's other nodes.
     /// - Throws: `noNode` if a candidate's name now belongs to a different item; `sequenceExhausted`.
     func perform(
-        _ wanted: @autoclosure () -> [WriteOperation], on candidates: [QueueCandidate] = [], isFirst: Bool = false
+        _ wanted: @autoclosure () -> [WriteOperation], on candidates: [QueueCandidate] = [], isFirst: Bool = false,
+        parentsACL: [ACL]? = nil
     ) async throws(ZooKeeperError) -> [OperationResult] {
-        lazy var attempt = makeAttempt()
+        let acl = parentsACL ?? settings.acl
+        lazy var attempt = Attempt(client, settings.path, acl)
         var operations = wanted()
-        var parents = QueueParents(for: operations, nodes, of: client, acl: settings.acl, areMissing: isFirst)
+        var parents = QueueParents(for: operations, nodes, of: client, acl: acl, areMissing: isFirst)
         while true {
             let checks = try await reader.checks(for: candidates)
             do throws(ZooKeeperError) {
@@ -83,7 +86,8 @@ final class QueueTransactions: QueuePart {
     /// - Throws: an error whose outcome is unknown if the transaction may have been applied. If the session has
     ///   expired, its cause is ``UnknownOutcome``, which keeps the call from being repeated on the next session.
     func performOnce(
-        padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, _ operations: () -> [WriteOperation]
+        padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, parentsACL: [ACL]? = nil,
+        _ operations: () -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
         var repair = taking.isEmpty ? nil : try client.reserveRepair(ofQueueAt: settings.path)
         defer { repair.map(client.repairs.end) }
@@ -100,7 +104,8 @@ final class QueueTransactions: QueuePart {
                     if !isDone {
                         (mayBeDone, isSending) = (true, true)
                         let note = mark.write(id, padding: padding, acl: settings.acl)
-                        results = try await perform([note] + operations(), on: taking, isFirst: isFirst)
+                        results = try await perform(
+                            [note] + operations(), on: taking, isFirst: isFirst, parentsACL: parentsACL)
                     }
                     mark.exists = true
                     marks.giveBack(mark)

@@ -158,6 +158,59 @@ struct FailingJobTests {
         }
     }
 
+    @Test("A call gets the earliest of many due items before all have returned, and the others follow")
+    func manyOverdue() async throws {
+        try await Live.run { live in
+            let (client, path) = (try await live.connect(), live.path + "/jobs")
+            let (queue, count) = (DistributedQueue<String>(client, at: path), 10 * RecipeLimits.resumedAtOnce.value)
+            try await queue.put(contentsOf: (0..<count).map(String.init))
+            for _ in 0..<count { try await queue.receive().giveBack(after: .seconds(100)) }
+            try await client.runtime.sleep(for: .seconds(101))
+            #expect(try await queue.tryTake() == "0")
+            #expect(try await pausedCount(at: path, with: client) > 0)
+            try await wait(on: client) { try await pausedCount(at: path, with: client) == 0 }
+            #expect(try await queue.count() == count - 1)
+        }
+    }
+
+    @Test("The pauses and the limit of an open queue stay open, although a client with a login has begun them")
+    func openQueue() async throws {
+        try await Live.run { live in
+            var options = ZooKeeperClient.Options()
+            options.credentials = [.digest(user: "ann", password: "secret")]
+            let (named, other) = (try await live.connect(options: options), try await live.connect())
+            let nodes = QueueNodes(items: live.path + "/jobs")
+            let open = DistributedQueue<String>(other, at: nodes.items, limit: 10)
+            try await DistributedQueue<String>(other, at: nodes.items).put("a")
+            let queue = DistributedQueue<String>(named, at: nodes.items, limit: 10, acl: .creatorOnly)
+            try await queue.put("private")
+            try await queue.receive().giveBack(after: .seconds(1))
+            #expect(try await queue.take() == "private")
+            await named.close()
+            try await open.put("b")
+            #expect(try await open.count() == 2)
+            try await other.runtime.sleep(for: .seconds(2))
+            #expect(try await open.take(timeout: .seconds(5)) == "a")
+        }
+    }
+
+    @Test("One pause of release 0.4.0 leads to the conversion of all that have no claim")
+    func manyEarlierPauses() async throws {
+        try await Live.run { live in
+            let (client, nodes) = (try await live.connect(), QueueNodes(items: live.path + "/jobs"))
+            let (queue, count) = (DistributedQueue<String>(client, at: nodes.items), 100)
+            try await queue.put(contentsOf: (0..<count).map(String.init))
+            try await client.ensurePath(nodes.earlierPauses)
+            // The second item is healthy, so the consumer has to draw only one of the paused items.
+            for entry in try await queue.list() where entry.bytes != Array("1".utf8) {
+                try await client.setData(at: nodes.items + "/" + entry.name, to: entry.bytes)
+                try await client.create(nodes.earlierPauses + "/\(entry.name)-ms", Array("3600000".utf8))
+            }
+            #expect(try await queue.tryTake() == "1")
+            #expect(try await pausedCount(at: nodes.items, with: client) == count - 1)
+        }
+    }
+
     @Test("A list of a FIFO queue's first items has the paused and running ones, and does not read all names")
     func shortList() async throws {
         try await Live.run { live in

@@ -58,7 +58,7 @@ import Testing
             ("/q /q/queue-|0000FFFF|#0 /q/queue-|00002328|#1", "queue 0 1 1000"),
             ("/q /q/queue-100000009#0 /q/queue-100000001#1 /q/_pin", "queue 0 2 9000"),
             ("/o /o/runners */o/runners/lock-#0 */o/runners/lock-#1", "lock 1 1 7000"),
-            ("/q /q-dead /q-dead/qn-#0", ""),
+            ("/q /q-dead /q-dead/qn-#0", "queue 0 0 0"),
             ("/j /j/state /j/schedulers */j/schedulers/lock-#0 */j/schedulers/lock-#1", ""),
             (
                 "/a /a/inboxes /a/participants /a/participants/p */a/participants/p/lock-#0 */a/participants/p/lock-#1",

@@ -30,10 +30,11 @@ struct QueueTaker: Sendable {
 
     /// Takes `count` items and prints them. `printed` converts an item to the bytes that are written.
     ///
-    /// The items that are ready are claimed and removed in batches, which share their round trips and syncs.
+    /// If the output is a file, the items that are ready are claimed and removed in batches, which share their round
+    /// trips and syncs. A slow reader of a pipe would keep such a batch from the other consumers.
     func take(_ count: Int, isLine: Bool, as printed: ([UInt8]) -> [UInt8]) async throws {
         let path = settings.path
-        var (left, batchLimit) = (count, RecipeLimits.readAhead.value)
+        var (left, batchLimit) = (count, console.mayStall ? 1 : RecipeLimits.readAhead.value)
         while left > 0 {
             let line = WaitReporter(console: console, path: path, session: .none, isQuiet: wait == .zero)
             guard let first = try await line.during({ try await next() }, saying: { "waiting for an item at \(path)" })

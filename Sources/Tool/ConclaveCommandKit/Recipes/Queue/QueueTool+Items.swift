@@ -73,15 +73,14 @@ extension QueueTool {
         var letters = [name]
         if !isLetter {
             if try await queue.endPause(of: name) { return }
-            // While an item in the line has this name, it does not mean an unrelated letter with the same number.
-            let item = QueueItemName(name, ordering: .arrival).map(QueueNodes(items: settings.path).item)
-            let isInLine = if let item { try await settings.client.exists(item) != nil } else { false }
-            letters = try await self.letters(of: settings) { $0.name == name && !isInLine || $0.originalName == name }
+            // A dead letter's own name does not count here, because an unrelated item may have had it.
+            letters = try await self.letters(of: settings) { $0.originalName == name }
         }
         guard letters.count < 2 else { throw ambiguity(name, letters, "retry", dead) }
         guard let letter = letters.first, try await queue.retry(letter: letter, at: form.place, keepsPlace: keepsPlace)
         else {
-            throw ToolFailure("\(settings.path) has no paused item or free dead letter named \(name.visible())")
+            let hint = isLetter ? "" : "; for a dead letter's own name, use '\(Tool.name) queue retry \(dead) NAME'"
+            throw ToolFailure("\(settings.path) has no paused item or free dead letter named \(name.visible())\(hint)")
         }
     }
 

@@ -30,6 +30,8 @@ package final class Console: Sendable {
     /// Whether standard output is a terminal. ``errorsAreTerminal`` says the same of standard error.
     package let isTerminal: Bool
     package let errorsAreTerminal: Bool
+    /// Whether a write to standard output may wait for a reader, as it does for a pipe or a terminal.
+    let mayStall: Bool
     /// The terminal's width in columns, or 100 if there is no terminal.
     package let width: Int
     /// The first error that occurred while writing to standard output.
@@ -46,7 +48,8 @@ package final class Console: Sendable {
     ///   process.
     package init(
         output: any Sink, errors: any Sink, isTerminal: Bool = false, errorsAreTerminal: Bool = false,
-        colours: Bool = false, width: Int = 100, readerLeft: @escaping @Sendable () -> Void = {}
+        colours: Bool = false, width: Int = 100, mayStall: Bool = false,
+        readerLeft: @escaping @Sendable () -> Void = {}
     ) {
         self.output = output
         self.errors = errors
@@ -55,6 +58,7 @@ package final class Console: Sendable {
         style = Style(isOn: isTerminal && colours, isSealed: true)
         errorForm = Mutex(ErrorForm(style: Style(isOn: errorsAreTerminal && colours, isSealed: true)))
         self.width = width
+        self.mayStall = mayStall
         self.readerLeft = readerLeft
     }
 

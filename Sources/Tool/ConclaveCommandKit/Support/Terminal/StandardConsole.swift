@@ -25,6 +25,7 @@ extension Console {
         return Console(
             output: DescriptorSink(output), errors: DescriptorSink(errors), isTerminal: output.isTerminal,
             errorsAreTerminal: errors.isTerminal, colours: wantsColours, width: width ?? 100,
+            mayStall: PrivateFile.fileSize("/dev/fd/\(output.rawValue)") == nil,
             readerLeft: { Signals.end(by: .brokenPipe) })
     }
 }

@@ -146,7 +146,7 @@ struct QueueToolTests {
         }
     }
 
-    @Test("A name that fits two dead letters is refused, and PATH-dead takes a letter's own name")
+    @Test("PATH takes a dead letter's original name, and PATH-dead takes its own name")
     func ambiguousName() async throws {
         try await withServer { server in
             let (tool, client) = (
@@ -156,7 +156,7 @@ struct QueueToolTests {
             try await queue.put(contentsOf: ["good", "first", "second"])
             _ = try await queue.take()
             for _ in 0..<2 { try await queue.receive().giveBack() }
-            #expect(await tool.run("queue", "retry", "/q", "qn-0000000001").errors.contains("/q-dead NAME"))
+            #expect(await tool.run("queue", "retry", "/q", "qn-0000000000").errors.contains("/q-dead NAME"))
             #expect(await tool.run("queue", "remove", "/q", "qn-0000000000").status == 1)
             #expect(await tool.run("queue", "retry", "/q-dead", "qn-0000000001").output == "1\n")
             #expect(await tool.run("queue", "remove", "/q", "qn-0000000001").status == 0)
@@ -180,7 +180,8 @@ struct QueueToolTests {
             try await tool.poll("queue", "size", "/q/c-dead") { $0.output == "1\n" }
             #expect(await tool.run("queue", "put", "/q/c", "best").status == 0)
             let second = await running
-            #expect(first.status == 0 && second.status == 0 && first.errors + second.errors == error + error)
+            #expect(first.status == 0 && second.status == 0 && (first.errors + second.errors).hasPrefix(error + error))
+            #expect((first.errors + second.errors).contains("qn-0000000000 goes to the dead letters"))
             #expect(await tool.run("queue", "size", "/q/c").output == "0\n")
             #expect(await tool.run("queue", "retry", "/q/c").output == "1\n")
             #expect(await tool.run("queue", "size", "/q/c-dead").output == "0\n")

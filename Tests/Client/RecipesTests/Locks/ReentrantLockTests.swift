@@ -1,7 +1,6 @@
 import ConclaveClient
 import ConclaveCore
 import ConclaveSystem
-import Synchronization
 import TestLanes
 import Testing
 import VirtualTime
@@ -124,11 +123,11 @@ struct ReentrantLoopTests {
         try await Live.run { live in
             let lock = DistributedLock(try await live.connect(), at: live.path, isReentrant: true)
             try await lock.withLock { _ in
-                let hasRun = Mutex(false)
+                let other = OneShot<Bool>()
                 await withTaskGroup(of: Void.self) { group in
-                    group.addTask { hasRun.withLock { $0 = true } }
-                    for _ in 0..<1000 where !hasRun.withLock({ $0 }) { try? await lock.withLock { _ in } }
-                    #expect(hasRun.withLock { $0 })
+                    group.addTask { other.fire(true) }
+                    for _ in 0..<1000 where other.value == nil { try? await lock.withLock { _ in } }
+                    #expect(other.value == true)
                 }
             }
         }

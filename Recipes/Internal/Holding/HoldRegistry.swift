@@ -80,9 +80,13 @@ final class HoldRegistry: Sendable {
         let names = children.compactMap(ContenderName.init)
         let place = Place(client: ObjectIdentifier(client), path: NodeName(path))
         guard let holders = holds.withLock({ $0[place] }) else { return names }
-        let nodes = (holders.exclusive + holders.shared.values).filter(\.isValid).flatMap(\.nodes)
-        let held = Set(nodes.map { NodeName(ofNodeAt: $0.path) })
-        guard let own = names.filter({ held.contains(NodeName($0.text)) }).min(),
+        func nodes(of holds: some Sequence<Hold>) -> Set<NodeName> {
+            Set(holds.filter(\.isValid).flatMap(\.nodes).map { NodeName(ofNodeAt: $0.path) })
+        }
+        let (exclusive, shared) = (nodes(of: holders.exclusive), nodes(of: holders.shared.values))
+        // A shared hold that is not a reader's, such as a lease, proves nothing about earlier nodes.
+        let held = names.filter { ($0.isShared ? shared : exclusive).contains(NodeName($0.text)) }
+        guard let own = held.min(),
             let last = names.filter({ $0.sequence < own.sequence && !($0.isShared && own.isShared) }).max()
         else { return names }
         return names.filter { $0.sequence > last.sequence }

@@ -98,6 +98,10 @@ def apache():
     backup, logs = temporary_folder(), temporary_folder()
     with Apache(settings={"snapCount": "100", "dataLogDir": logs, "snapshot.compression.method": "gz"}) as old:
         tool("id", "/ids", "200", "-s", old.hosts)
+        session = open_session(old.port)
+        for number in range(200):
+            session.call(CREATE, create_(f"/n{number}"))
+        session.close_session()
         # The backup begins with a snapshot that was written under load.
         for path in glob.glob(old.data + "/version-2/snapshot.0*"):
             os.remove(path)

@@ -40,7 +40,7 @@ struct CacheLoadingTests {
     }
 
     @Test(
-        "A cache loads 2,000 nodes in at most ten round trips, and four more for each further level",
+        "A cache loads 2,000 nodes in at most ten round trips",
         arguments: [[2_000], [40, 49], [10, 10, 19]])
     func roundTrips(widths: [Int]) async throws {
         try await Self.withLink(bitsPerSecond: 1_000_000_000) { path, near, far in
@@ -54,7 +54,13 @@ struct CacheLoadingTests {
             var start = TestClock.now
             let subtree = SubtreeCache(far, at: path)
             try await subtree.ready()
-            #expect(subtree.count == count && TestClock.now - start < .milliseconds(600 + 400 * widths.count))
+            let time = TestClock.now - start
+            #expect(subtree.count == count && time < .milliseconds(600 + 400 * widths.count))
+            withKnownIssue("Each further level costs up to four round trips.", isIntermittent: true) {
+                #expect(time < .seconds(1))
+            } when: {
+                widths.count > 1
+            }
             start = TestClock.now
             let children = ChildrenCache(far, at: path)
             try await children.ready()

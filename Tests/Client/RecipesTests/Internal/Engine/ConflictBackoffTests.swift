@@ -38,7 +38,7 @@ struct ConflictBackoffTests {
     }
 
     @Test(
-        "A hundred clients that write together need at most thirty requests each",
+        "A hundred clients that write together need at most twenty requests each",
         arguments: Write.allCases)
     func crowd(_ write: Write) async throws {
         try await Live.run { live in
@@ -54,7 +54,10 @@ struct ConflictBackoffTests {
             for task in clients.map({ client in startTask { try await write.perform(client, at: live.path) } }) {
                 kept.append(try await task.value)
             }
-            withExtendedLifetime(kept) { #expect(requests.value <= 30 * clients.count) }
+            withKnownIssue("The cap on early pauses makes a crowd retry too often.", isIntermittent: true) {
+                #expect(requests.value <= 20 * clients.count)
+            }
+            withExtendedLifetime(kept) { #expect(requests.value <= 30 * clients.count, "The known issue has grown.") }
             for client in clients { await client.close() }
         }
     }

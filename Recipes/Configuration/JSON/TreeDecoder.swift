@@ -48,6 +48,7 @@ final class TreeDecoder: Decoder {
 
     /// Creates a decoder for a value that is not stored.
     fileprivate convenience init(_ tree: JSONTree, at codingPath: [any CodingKey], defaults: DefaultFields? = nil) {
+        // The tree is `null` or a part of the default value, which the same parser has accepted with the same limits.
         guard let document = try? JSONDocument(tree.bytes) else {
             preconditionFailure("a JSON tree was written in a form that cannot be parsed")
         }

@@ -5,398 +5,196 @@ import PackageDescription
 // from a newer compiler must not break a user's build.
 let warnings: [SwiftSetting] =
     Context.environment["CONCLAVE_WARNINGS_AS_ERRORS"] == "1" ? [.treatAllWarnings(as: .error)] : []
-let language: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-]
-let strict = language + warnings
-let pure: [SwiftSetting] = strict + [.strictMemorySafety()]
+let strict: [SwiftSetting] =
+    [
+        .swiftLanguageMode(.v6),
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+    ] + warnings
 
+// A target is named after its folder, unless it is `named` otherwise. It `uses` the targets that it imports, whose
+// names are separated by spaces and lack the prefix `Conclave`.
+func folder(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+
+func targets(_ names: String) -> [Target.Dependency] { names.split(separator: " ").map { .byName(name: String($0)) } }
+
+func library(_ path: String, named: String? = nil, uses: String = "", exclude: [String] = []) -> Target {
+    .target(
+        name: named ?? folder(path), dependencies: targets(uses), path: path, exclude: exclude, swiftSettings: strict)
+}
+
+func pure(_ path: String, uses: String = "", exclude: [String] = [], settings: [SwiftSetting] = []) -> Target {
+    .target(
+        name: folder(path), dependencies: targets(uses), path: path, exclude: exclude,
+        swiftSettings: strict + [.strictMemorySafety()] + settings)
+}
+
+func program(_ path: String, named: String, uses: String = "", exclude: [String] = []) -> Target {
+    .executableTarget(name: named, dependencies: targets(uses), path: path, exclude: exclude, swiftSettings: strict)
+}
+
+func tests(_ path: String, uses: String, exclude: [String] = []) -> Target {
+    .testTarget(name: folder(path), dependencies: targets(uses), path: path, exclude: exclude, swiftSettings: strict)
+}
+
+let libraries = ["Recipes", "RecipesEmbedded", "RecipesTesting", "ConclaveClient", "ConclaveServer"]
+let tools = ["conclave", "conclave-load", "recipe-load", "conclave-bench"]
 let package = Package(
     name: "conclave",
     platforms: [.macOS(.v15)],
-    products: [
-        .library(name: "Recipes", targets: ["Recipes"]),
-        .library(name: "RecipesEmbedded", targets: ["RecipesEmbedded"]),
-        .library(name: "RecipesTesting", targets: ["RecipesTesting"]),
-        .library(name: "ConclaveClient", targets: ["ConclaveClient"]),
-        .library(name: "ConclaveServer", targets: ["ConclaveServer"]),
-        .executable(name: "conclave", targets: ["conclave"]),
-        .executable(name: "conclave-load", targets: ["conclave-load"]),
-        .executable(name: "recipe-load", targets: ["recipe-load"]),
-        .executable(name: "conclave-bench", targets: ["conclave-bench"]),
-    ],
+    products: libraries.map { .library(name: $0, targets: [$0]) } + tools.map { .executable(name: $0, targets: [$0]) },
     targets: [
-        // The pure ring: no clock, lock, task, file or socket.
-        .target(
-            name: "ConclaveCore", path: "Sources/Base/ConclaveCore",
-            swiftSettings: pure + [.enableExperimentalFeature("Lifetimes")]),
-        .target(
-            name: "ConclaveWire", dependencies: ["ConclaveCore"], path: "Sources/Base/ConclaveWire", swiftSettings: pure
-        ),
-        .target(
-            name: "ConclaveArguments", dependencies: ["ConclaveCore"], path: "Sources/Tool/ConclaveArguments",
-            swiftSettings: pure),
-        .target(
-            name: "RecipeLayouts", dependencies: ["ConclaveCore"], path: "Sources/Base/RecipeLayouts",
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveIdentity", dependencies: ["ConclaveCore"], path: "Sources/Base/ConclaveIdentity",
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveTree", dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire"],
-            path: "Sources/Server/ConclaveTree",
-            exclude: ["README.md"], swiftSettings: pure),
-        .target(
-            name: "ConclaveStorage", dependencies: ["ConclaveCore", "ConclaveWire"],
-            path: "Sources/Server/ConclaveStorage", exclude: ["README.md"],
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveSession", dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire"],
-            path: "Sources/Client/ConclaveSession",
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveConsensus", dependencies: ["ConclaveCore", "ConclaveWire"],
-            path: "Sources/Server/ConclaveConsensus", exclude: ["README.md"],
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveReplica",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
-                "ConclaveIdentity",
-            ], path: "Sources/Server/ConclaveReplica",
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveBackup",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "RecipeLayouts",
-            ], path: "Sources/Server/ConclaveBackup",
-            swiftSettings: pure),
-        .target(
-            name: "ConclaveStartup",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveConsensus",
-                "ConclaveReplica", "ConclaveBackup",
-            ], path: "Sources/Server/ConclaveStartup",
-            swiftSettings: pure),
+        // Pure modules: no clock, lock, task, file or socket.
+        pure("Sources/Base/ConclaveCore", settings: [.enableExperimentalFeature("Lifetimes")]),
+        pure("Sources/Base/ConclaveWire", uses: "Core"),
+        pure("Sources/Tool/ConclaveArguments", uses: "Core"),
+        pure("Sources/Base/RecipeLayouts", uses: "Core"),
+        pure("Sources/Base/ConclaveIdentity", uses: "Core"),
+        pure("Sources/Server/ConclaveServerCore", uses: "Core Identity Wire"),
+        pure("Sources/Server/ConclaveTree", uses: "Core Identity ServerCore Wire", exclude: ["README.md"]),
+        pure("Sources/Server/ConclaveStorage", uses: "Core ServerCore Wire", exclude: ["README.md"]),
+        pure("Sources/Client/ConclaveSession", uses: "Core Identity Wire"),
+        pure("Sources/Server/ConclaveConsensus", uses: "Core ServerCore Wire", exclude: ["README.md"]),
+        pure("Sources/Server/ConclaveReplica", uses: "Consensus Core Identity ServerCore Storage Tree Wire"),
+        pure("Sources/Server/ConclaveBackup", uses: "Core RecipeLayouts Replica ServerCore Storage Tree Wire"),
+        pure("Sources/Server/ConclaveStartup", uses: "Backup Consensus Core Replica ServerCore Storage Tree"),
 
-        // The I/O ring: threads, sockets, files, clocks.
-        .target(name: "ConclaveLibC", path: "Sources/Platform/ConclaveLibC", swiftSettings: strict),
+        // I/O modules: threads, sockets, files and clocks.
+        library("Sources/Platform/ConclaveLibC"),
         .target(name: "CConclavePlatform", path: "Sources/Platform/CConclavePlatform"),
-        .target(
-            name: "ConclaveSystem", dependencies: ["ConclaveLibC", "ConclaveCore", "CConclavePlatform"],
-            path: "Sources/Platform/ConclaveSystem", swiftSettings: strict),
+        library("Sources/Platform/ConclaveSystem", uses: "CConclavePlatform Core LibC"),
         .target(name: "CConclaveSecurity", path: "Sources/Platform/CConclaveSecurity"),
-        .target(
-            name: "ConclaveKerberos",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "CConclaveSecurity"],
-            path: "Sources/Platform/ConclaveKerberos",
-            swiftSettings: strict),
-        .target(
-            name: "ConclaveTLS",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "CConclaveSecurity"],
-            path: "Sources/Platform/ConclaveTLS",
-            swiftSettings: strict),
-        .target(
-            name: "ConclaveTransport",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveSystem", "ConclaveTLS"],
-            path: "Sources/Platform/ConclaveTransport", swiftSettings: strict),
-        .target(
-            name: "ConclaveClient",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveTransport",
-                "ConclaveIdentity", "ConclaveTLS", "ConclaveKerberos",
-            ], path: "Sources/Client/ConclaveClient",
-            swiftSettings: strict),
+        library("Sources/Platform/ConclaveKerberos", uses: "CConclaveSecurity Core Identity System"),
+        library("Sources/Platform/ConclaveTLS", uses: "CConclaveSecurity Core Identity System"),
+        library("Sources/Platform/ConclaveTransport", uses: "Core Identity System TLS"),
+        library("Sources/Client/ConclaveClient", uses: "Core Identity Kerberos Session System TLS Transport Wire"),
         .target(name: "CConclaveConsole", path: "Sources/Server/CConclaveConsole", exclude: ["Page"]),
-        .target(
-            name: "ConclaveAdmin",
-            dependencies: [
-                "CConclaveConsole", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus",
-                "ConclaveReplica", "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity",
-                "ConclaveTLS", "RecipeLayouts",
-            ], path: "Sources/Server/ConclaveAdmin",
-            swiftSettings: strict),
-        .target(
-            name: "ConclaveServer",
-            dependencies: [
-                "ConclaveAdmin", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveReplica",
-                "ConclaveStorage", "ConclaveSystem", "ConclaveTransport", "ConclaveIdentity", "ConclaveTLS",
-                "ConclaveKerberos", "ConclaveStartup",
-            ], path: "Sources/Server/ConclaveServer",
-            swiftSettings: strict),
+        library(
+            "Sources/Server/ConclaveAdmin",
+            uses: "CConclaveConsole Consensus Core Identity RecipeLayouts Replica ServerCore Storage System TLS "
+                + "Transport Tree Wire"),
+        library(
+            "Sources/Server/ConclaveServer",
+            uses: "Admin Consensus Core Identity Kerberos Replica ServerCore Startup Storage System TLS Transport "
+                + "Tree Wire"),
 
-        // The public API and the tool.
-        .target(
-            name: "Recipes", dependencies: ["RecipeLayouts", "ConclaveCore", "ConclaveSystem", "ConclaveClient"],
-            path: "Recipes",
-            exclude: ["README.md"],
-            swiftSettings: strict),
-        .target(
-            name: "RecipesEmbedded",
-            dependencies: [
-                "ConclaveCore", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "ConclaveServer", "Recipes",
-                "ConclaveConsensus", "ConclaveWire",
-            ], path: "Sources/Client/RecipesEmbedded",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "embedded-service", dependencies: ["RecipesEmbedded"], path: "Sources/Examples/EmbeddedService",
-            swiftSettings: strict),
-        .target(
-            name: "RecipesTesting",
-            dependencies: ["ConclaveCore", "ConclaveSession", "ConclaveSystem", "ConclaveClient", "ConclaveServer"],
-            path: "Sources/Client/RecipesTesting",
-            swiftSettings: strict),
-        .target(
-            name: "ConclaveMirror", dependencies: ["ConclaveCore", "ConclaveClient", "Recipes"],
-            path: "Sources/Tool/ConclaveMirror", swiftSettings: strict),
-        .target(
-            name: "ConclaveCommandKit",
-            dependencies: [
-                "ConclaveLibC", "ConclaveArguments", "ConclaveBackup", "ConclaveStartup", "ConclaveReplica",
-                "ConclaveAdmin",
-                "RecipeLayouts",
-                "ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
-                "Recipes", "ConclaveIdentity", "ConclaveTLS", "ConclaveSession", "ConclaveTransport", "ConclaveMirror",
-            ], path: "Sources/Tool/ConclaveCommandKit",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "conclave", dependencies: ["ConclaveCommandKit"], path: "Sources/Tool/ConclaveCommand",
-            swiftSettings: strict),
+        // The recipes and the tool.
+        library("Recipes", uses: "Client Core RecipeLayouts System", exclude: ["README.md"]),
+        library(
+            "Sources/Client/RecipesEmbedded",
+            uses: "Client Consensus Core Recipes Server ServerCore Session System Wire"),
+        program("Sources/Examples/EmbeddedService", named: "embedded-service", uses: "RecipesEmbedded"),
+        library("Sources/Client/RecipesTesting", uses: "Client Core Server Session System"),
+        library("Sources/Tool/ConclaveMirror", uses: "Client Core Recipes"),
+        library(
+            "Sources/Tool/ConclaveCommandKit",
+            uses: "Admin Arguments Backup Client Core Identity LibC Mirror RecipeLayouts Recipes Replica Server "
+                + "ServerCore Session Startup Storage System TLS Transport Wire"),
+        program("Sources/Tool/ConclaveCommand", named: "conclave", uses: "CommandKit"),
 
         // Benchmarks.
-        .target(
-            name: "BenchmarkKit",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "Recipes", "ConclaveIdentity",
-                "ConclaveTLS",
-            ],
-            path: "Benchmarks/Kit", swiftSettings: strict),
-        .executableTarget(
-            name: "conclave-load",
-            dependencies: ["ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem"],
-            path: "Benchmarks/Load", swiftSettings: strict),
-        .executableTarget(
-            name: "recipe-load", dependencies: ["ConclaveArguments", "BenchmarkKit", "ConclaveClient"],
-            path: "Benchmarks/RecipeLoad",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "conclave-bench",
-            dependencies: [
-                "ConclaveArguments", "BenchmarkKit", "ConclaveCore", "ConclaveSystem", "ConclaveClient",
-                "ConclaveCommandKit",
-            ],
-            path: "Benchmarks/Bench", swiftSettings: strict),
-        .executableTarget(
-            name: "MicroBenchmarks",
-            dependencies: [
-                "ConclaveLibC", "ConclaveArguments", "BenchmarkKit", "CBenchmarkCounting", "ConclaveCore",
-                "ConclaveWire",
-                "ConclaveTree", "ConclaveStorage", "ConclaveConsensus", "ConclaveReplica", "ConclaveSession",
-                "ConclaveSystem", "ConclaveClient", "Recipes",
-            ],
-            path: "Benchmarks/Micro", exclude: ["thresholds.txt"], swiftSettings: strict),
+        library(
+            "Benchmarks/Kit", named: "BenchmarkKit", uses: "Client Core Identity Recipes ServerCore System TLS Wire"),
+        program("Benchmarks/Load", named: "conclave-load", uses: "Arguments BenchmarkKit Core System"),
+        program("Benchmarks/RecipeLoad", named: "recipe-load", uses: "Arguments BenchmarkKit Client"),
+        program(
+            "Benchmarks/Bench", named: "conclave-bench", uses: "Arguments BenchmarkKit Client CommandKit Core System"),
+        program(
+            "Benchmarks/Micro", named: "MicroBenchmarks",
+            uses: "Arguments BenchmarkKit CBenchmarkCounting Consensus Core LibC Recipes Replica ServerCore Session "
+                + "Storage System Tree Wire", exclude: ["thresholds.txt"]),
         .target(name: "CBenchmarkCounting", path: "Benchmarks/Counting"),
 
         // Tests, and what they share.
-        .target(
-            name: "ConclaveSimulator", dependencies: ["ConclaveCore"], path: "Tests/Simulation/ConclaveSimulator",
-            exclude: ["README.md"],
-            swiftSettings: pure),
-        .target(
-            name: "WireFixtures", dependencies: ["ConclaveCore", "ConclaveWire"], path: "Tests/Support/WireFixtures",
-            swiftSettings: strict),
-        .target(
-            name: "TestLanes", dependencies: ["ConclaveLibC", "ConclaveSystem"], path: "Tests/Support/TestLanes",
-            swiftSettings: strict),
-        .target(
-            name: "TestFixtures",
-            dependencies: [
-                "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveClient", "ConclaveServer",
-                "TestLanes", "CConclavePlatform",
-            ], path: "Tests/Support/TestFixtures",
-            swiftSettings: strict),
-        .target(
-            name: "VirtualTime",
-            dependencies: [
-                "ConclaveLibC", "ConclaveCore", "ConclaveWire", "ConclaveSystem", "ConclaveSession", "ConclaveClient",
-                "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveServer", "ConclaveSimulator",
-                "TestLanes",
-            ], path: "Tests/Support/VirtualTime",
-            swiftSettings: strict),
-        .target(
-            name: "TransportFixtures", dependencies: ["ConclaveTransport", "TestLanes"],
-            path: "Tests/Support/TransportFixtures", swiftSettings: strict),
-        .target(
-            name: "ToolFixtures", dependencies: ["ConclaveCommandKit"], path: "Tests/Support/ToolFixtures",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveCoreTests", dependencies: ["ConclaveCore"], path: "Tests/Base/ConclaveCoreTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveWireTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures"],
-            path: "Tests/Base/ConclaveWireTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveTreeTests", dependencies: ["ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveTree"],
-            path: "Tests/Server/ConclaveTreeTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveStorageTests",
-            dependencies: ["ConclaveCore", "ConclaveWire", "ConclaveStorage", "ConclaveSimulator", "TestLanes"],
-            path: "Tests/Server/ConclaveStorageTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveSessionTests",
-            dependencies: ["ConclaveCore", "ConclaveIdentity", "ConclaveWire", "WireFixtures", "ConclaveSession"],
-            path: "Tests/Client/ConclaveSessionTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveConsensusTests",
-            dependencies: ["ConclaveCore", "ConclaveWire", "ConclaveConsensus", "TestLanes"],
-            path: "Tests/Server/ConclaveConsensusTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveReplicaTests",
-            dependencies: [
-                "ConclaveBackup", "ConclaveStartup", "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage",
-                "ConclaveConsensus", "ConclaveReplica", "ConclaveIdentity", "ConclaveSimulator", "TestLanes",
-            ], path: "Tests/Server/ConclaveReplicaTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveSystemTests", dependencies: ["ConclaveCore", "ConclaveSystem", "TestLanes"],
-            path: "Tests/Platform/ConclaveSystemTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveTransportTests",
-            dependencies: ["TransportFixtures", "ConclaveCore", "ConclaveSystem", "ConclaveTransport", "TestLanes"],
-            path: "Tests/Platform/ConclaveTransportTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveClientTests",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveTransport", "ConclaveClient",
-                "ConclaveServer", "TestLanes", "TestFixtures", "VirtualTime",
-            ], path: "Tests/Client/ConclaveClientTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "ConclaveServerTests",
-            dependencies: [
-                "ConclaveLibC", "TestFixtures", "ConclaveAdmin", "RecipeLayouts", "ConclaveCore", "ConclaveWire",
-                "ConclaveConsensus",
-                "ConclaveReplica", "ConclaveSystem", "ConclaveTransport", "ConclaveClient", "ConclaveServer",
-                "TestLanes", "ConclaveTree", "Recipes",
-            ], path: "Tests/Server/ConclaveServerTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "SecurityTests",
-            dependencies: [
-                "TransportFixtures", "ToolFixtures", "ConclaveAdmin", "ConclaveCore", "ConclaveWire",
-                "ConclaveIdentity", "ConclaveConsensus", "ConclaveReplica", "ConclaveSystem", "ConclaveTLS",
-                "ConclaveTransport", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "TestLanes",
-                "TestFixtures", "ConclaveKerberos", "ConclaveTree",
-            ], path: "Tests/Platform/SecurityTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "RecipesTests",
-            dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "WireFixtures", "ConclaveSystem", "ConclaveClient",
-                "ConclaveServer", "Recipes", "TestLanes", "TestFixtures", "VirtualTime",
-            ], path: "Tests/Client/RecipesTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "RecipesTestingTests",
-            dependencies: [
-                "ConclaveCore", "ConclaveSystem", "ConclaveSession", "ConclaveClient", "Recipes", "RecipesTesting",
-                "ReleasedProgram", "TestFixtures", "TestLanes",
-            ], path: "Tests/Client/RecipesTestingTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "RecipeCallTests",
-            dependencies: ["ConclaveCore", "ConclaveSystem", "ConclaveClient", "Recipes", "TestLanes", "VirtualTime"],
-            path: "Tests/Client/RecipeCallTests", exclude: ["README.md"], swiftSettings: strict),
-        .testTarget(
-            name: "RecipesEmbeddedTests",
-            dependencies: ["ConclaveConsensus", "ConclaveServer", "ConclaveSystem", "RecipesEmbedded", "TestLanes"],
-            path: "Tests/Client/RecipesEmbeddedTests", swiftSettings: strict),
+        pure("Tests/Simulation/ConclaveSimulator", uses: "Core", exclude: ["README.md"]),
+        library("Tests/Support/WireFixtures", uses: "Core ServerCore Wire"),
+        library("Tests/Support/TestLanes", uses: "LibC System"),
+        library("Tests/Support/TestFixtures", uses: "CConclavePlatform Client Core LibC Server System TestLanes Wire"),
+        library(
+            "Tests/Support/VirtualTime",
+            uses: "Client Core LibC Replica Server Session Simulator Storage System TestLanes Tree Wire"),
+        library("Tests/Support/TransportFixtures", uses: "TestLanes Transport"),
+        library("Tests/Support/ToolFixtures", uses: "CommandKit"),
+        tests("Tests/Base/ConclaveCoreTests", uses: "Core ServerCore"),
+        tests("Tests/Base/ConclaveWireTests", uses: "Core ServerCore Wire WireFixtures"),
+        tests("Tests/Server/ConclaveTreeTests", uses: "Core ServerCore Tree WireFixtures"),
+        tests("Tests/Server/ConclaveStorageTests", uses: "Core ServerCore Simulator Storage TestLanes Wire"),
+        tests("Tests/Client/ConclaveSessionTests", uses: "Core Identity Session Wire WireFixtures"),
+        tests("Tests/Server/ConclaveConsensusTests", uses: "Consensus Core ServerCore TestLanes Wire"),
+        tests(
+            "Tests/Server/ConclaveReplicaTests",
+            uses: "Backup Consensus Core Identity Replica ServerCore Simulator Startup Storage TestLanes Tree Wire"),
+        tests("Tests/Platform/ConclaveSystemTests", uses: "Core System TestLanes"),
+        tests("Tests/Platform/ConclaveTransportTests", uses: "Core System TestLanes Transport TransportFixtures"),
+        tests(
+            "Tests/Client/ConclaveClientTests",
+            uses: "Client Core Server System TestFixtures TestLanes Transport VirtualTime Wire WireFixtures"),
+        tests(
+            "Tests/Server/ConclaveServerTests",
+            uses: "Admin Client Consensus Core LibC RecipeLayouts Recipes Replica Server ServerCore System "
+                + "TestFixtures TestLanes Transport Tree Wire"),
+        tests(
+            "Tests/Platform/SecurityTests",
+            uses: "Admin Client CommandKit Consensus Core Identity Kerberos Replica Server ServerCore System "
+                + "TestFixtures TestLanes TLS ToolFixtures Transport TransportFixtures Tree Wire"),
+        tests(
+            "Tests/Client/RecipesTests",
+            uses: "Client Core RecipeLayouts Recipes Server System TestFixtures TestLanes VirtualTime Wire "
+                + "WireFixtures"),
+        tests(
+            "Tests/Client/RecipesTestingTests",
+            uses: "Client Core Recipes RecipesTesting ReleasedProgram System TestFixtures TestLanes"),
+        tests(
+            "Tests/Client/RecipeCallTests", uses: "Client Core Recipes System TestLanes VirtualTime",
+            exclude: ["README.md"]),
+        tests("Tests/Client/RecipesEmbeddedTests", uses: "Consensus RecipesEmbedded Server System TestLanes"),
         // This target is built like a user's program: it sees only public names, and uses the default settings.
         .target(
-            name: "ReleasedProgram",
-            dependencies: ["ConclaveCore", "ConclaveClient", "ConclaveServer", "Recipes", "RecipesTesting"],
+            name: "ReleasedProgram", dependencies: targets("Client Recipes RecipesTesting Server"),
             path: "Tests/Compatibility/ReleasedProgram", packageAccess: false),
-        .testTarget(
-            name: "ConclaveCommandTests",
-            dependencies: [
-                "conclave", "ToolFixtures", "ConclaveArguments", "ConclaveBackup", "ConclaveAdmin", "ConclaveCore",
-                "ConclaveSystem", "ConclaveClient", "ConclaveServer", "ConclaveCommandKit", "Recipes", "TestLanes",
-                "TestFixtures", "ConclaveMirror",
-            ], path: "Tests/Tool/ConclaveCommandTests",
-            swiftSettings: strict),
-        .target(
-            name: "ClusterSimulation",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveStorage", "ConclaveSession",
-                "ConclaveConsensus", "ConclaveReplica", "ConclaveSimulator", "ConclaveIdentity", "ConclaveBackup",
-                "ConclaveStartup",
-            ],
-            path: "Tests/Simulation/ClusterSimulation",
-            exclude: ["Enumeration/README.md", "Exploration/README.md", "Specification/README.md"],
-            swiftSettings: pure),
-        .target(
-            name: "RecipeSimulation",
-            dependencies: [
-                "RecipeLayouts", "ConclaveCore", "ConclaveWire", "ConclaveSession", "ConclaveSystem", "ConclaveClient",
-                "Recipes", "ConclaveTree", "ConclaveStorage", "ConclaveReplica", "ConclaveSimulator",
-                "ClusterSimulation", "ConclaveMirror",
-            ],
-            path: "Tests/Simulation/RecipeSimulation", exclude: ["README.md"], swiftSettings: strict),
-        .executableTarget(
-            name: "simulate",
-            dependencies: ["ConclaveArguments", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation"],
-            path: "Tests/Simulation/Simulate", swiftSettings: strict),
-        .testTarget(
-            name: "SweepTests",
-            dependencies: [
-                "simulate", "ConclaveCore", "ConclaveSimulator", "ClusterSimulation", "RecipeSimulation", "TestLanes",
-                "BenchmarkKit", "ConclaveClient", "ConclaveWire", "Recipes", "VirtualTime",
-            ], path: "Tests/Simulation/SweepTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: [
-                "ConclaveCore", "ConclaveWire", "ConclaveSimulator", "ClusterSimulation",
-                "RecipeSimulation", "TestLanes",
-            ], path: "Tests/Simulation/SimulationTests",
-            swiftSettings: strict),
-        .testTarget(
-            name: "BenchmarkTests",
-            dependencies: [
-                "ConclaveArguments", "BenchmarkKit", "conclave-bench", "ConclaveTLS", "ConclaveCore", "ConclaveWire",
-                "WireFixtures", "ConclaveSystem", "ConclaveServer", "TestLanes",
-            ], path: "Tests/Tool/BenchmarkTests",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "interop-holder", dependencies: ["Recipes"], path: "Tests/Interop/swift", swiftSettings: strict),
-        .executableTarget(
-            name: "lock-holder", dependencies: ["ConclaveLibC", "Recipes"], path: "Tests/Interop/services/LockHolder",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "first-service", dependencies: ["Recipes"], path: "Tests/Interop/services/FirstService",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "named-replica", dependencies: ["Recipes"], path: "Tests/Interop/services/NamedReplica",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "embedded-replica", dependencies: ["RecipesEmbedded"], path: "Tests/Interop/services/EmbeddedReplica",
-            swiftSettings: strict),
-        .executableTarget(name: "type-sizes", path: "Tests/Rules/TypeSizes", swiftSettings: strict),
-        .testTarget(
-            name: "TidyTests", dependencies: ["TestLanes", "type-sizes"], path: "Tests/Rules/TidyTests",
-            swiftSettings: strict),
+        tests(
+            "Tests/Tool/ConclaveCommandTests",
+            uses: "Admin Arguments Backup Client CommandKit conclave Core Mirror Recipes Server System TestFixtures "
+                + "TestLanes ToolFixtures"),
+        pure(
+            "Tests/Simulation/ClusterSimulation",
+            uses: "Backup Consensus Core Identity Replica ServerCore Session Simulator Startup Storage Tree Wire",
+            exclude: ["Enumeration/README.md", "Exploration/README.md", "Specification/README.md"]),
+        library(
+            "Tests/Simulation/RecipeSimulation",
+            uses: "Client ClusterSimulation Core Mirror RecipeLayouts Recipes Replica ServerCore Session Simulator "
+                + "Storage System Tree Wire", exclude: ["README.md"]),
+        program(
+            "Tests/Simulation/Simulate", named: "simulate",
+            uses: "Arguments ClusterSimulation RecipeSimulation Simulator"),
+        tests(
+            "Tests/Simulation/SweepTests",
+            uses: "BenchmarkKit Client ClusterSimulation Core RecipeLayouts Recipes RecipeSimulation simulate "
+                + "Simulator TestLanes VirtualTime Wire"),
+        tests(
+            "Tests/Simulation/SimulationTests",
+            uses: "ClusterSimulation Core RecipeSimulation ServerCore Simulator TestLanes Wire"),
+        tests(
+            "Tests/Tool/BenchmarkTests",
+            uses: "Arguments BenchmarkKit conclave-bench Core Server System TestLanes TLS Wire WireFixtures"),
+        program("Tests/Interop/swift", named: "interop-holder", uses: "Recipes"),
+        program("Tests/Interop/services/LockHolder", named: "lock-holder", uses: "LibC Recipes"),
+        program("Tests/Interop/services/FirstService", named: "first-service", uses: "Recipes"),
+        program("Tests/Interop/services/NamedReplica", named: "named-replica", uses: "Recipes"),
+        program("Tests/Interop/services/EmbeddedReplica", named: "embedded-replica", uses: "RecipesEmbedded"),
+        program("Tests/Rules/TypeSizes", named: "type-sizes"),
+        tests("Tests/Rules/TidyTests", uses: "TestLanes type-sizes"),
     ]
 )
+
+// Restore the prefix that `uses` leaves out.
+let declared = Set(package.targets.map(\.name))
+for target in package.targets {
+    for case (let index, .byNameItem(let name, _)) in target.dependencies.enumerated() where !declared.contains(name) {
+        target.dependencies[index] = .byName(name: "Conclave" + name)
+    }
+}
 
 // SwiftPM builds every test target before it runs one. `.ci/test` and `.ci/run` therefore name the targets that they
 // need in this variable, separated by commas, and the package shrinks to those targets and their dependencies.

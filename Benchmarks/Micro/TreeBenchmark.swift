@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
 
 /// The tree with many nodes under one parent: memory, loading, finding, applying, snapshots.

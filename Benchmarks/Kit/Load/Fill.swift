@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSystem
-import ConclaveWire
 
 /// Fills a server with nodes of 100 bytes, 1,000 below each parent.
 package struct Fill {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// The result of one run.
 package struct Measurement: Sendable {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// Decides which runs of a body count towards a rate, when several contenders run it repeatedly.
 ///

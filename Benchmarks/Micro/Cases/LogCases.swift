@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// A recovery target that only counts the replayed transactions.
 private struct CountingTarget: RecoveryTarget {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
 
 /// A tree with a thousand nodes of 100 bytes below `/bench`.

@@ -655,7 +655,7 @@ package struct SessionMachine: Sendable {
     /// Source: ClientProtocol.md, section 10.1.
     private mutating func beginLogin(_ response: ConnectResponse) {
         login = PendingLogin(response: response)
-        decoder.maximumBytes = Self.handshakeBytes + LoginPacket.maximumTokenBytes
+        decoder.maximumBytes = Self.handshakeBytes + FrameLimit.loginTokenBytes
         if options.usesKerberos { askKerberos([]) } else { sendToken([]) }
     }
 

@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport

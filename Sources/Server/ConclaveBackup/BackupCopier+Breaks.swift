@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Handles gaps and truncations, where the server's logs do not continue directly from the end of the backup.
 extension BackupCopier {

@@ -1,8 +1,8 @@
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Incrementally copies a server's files into a backup. Each call of `copy` is one round.
 ///

@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// A tree that replays transactions and verifies itself against their digests.
 struct ReplayedState {

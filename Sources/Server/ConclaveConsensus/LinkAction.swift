@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The ports on which servers connect to each other.
 package enum PeerPort: Equatable, Sendable {

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The state of a server that survives changes of role, and the operations that span several of its parts. The leader
 /// and learner roles receive it as an `inout` argument.

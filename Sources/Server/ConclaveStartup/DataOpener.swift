@@ -2,9 +2,9 @@ import ConclaveBackup
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Opens a server's data directory: carries out the operator's decisions, recovers the files, and refuses data that
 /// does not fit the configuration.

@@ -1,9 +1,9 @@
 import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The intact part of a server's files, from which `conclave data recover` begins a new history. The command reads it
 /// to tell the operator what will happen, and the server reads it again when it starts.

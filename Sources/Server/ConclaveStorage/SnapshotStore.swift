@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Writes, verifies and purges snapshots, and reads logs for other servers. It is all that the background thread gets,
 /// so that thread cannot append, truncate or change an epoch.

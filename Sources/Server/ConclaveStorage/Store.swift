@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// One server's open logs, snapshots and epoch files, in Apache ZooKeeper's formats. Only ``Recovery`` creates a store.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import Foundation
 
 /// Messages and files captured from the reference; see `Tests/Vectors/README.md`.

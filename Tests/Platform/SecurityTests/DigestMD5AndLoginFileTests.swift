@@ -1,4 +1,5 @@
 import ConclaveIdentity
+import ConclaveServerCore
 import TestLanes
 import Testing
 

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 @testable import ConclaveAdmin
 @testable import ConclaveIdentity

@@ -1,5 +1,6 @@
 import ConclaveIdentity
 import ConclaveKerberos
+import ConclaveServerCore
 import TestLanes
 import Testing
 

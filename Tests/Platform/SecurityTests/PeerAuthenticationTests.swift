@@ -4,7 +4,6 @@ import ConclaveCore
 import ConclaveIdentity
 import ConclaveReplica
 import ConclaveSystem
-import ConclaveWire
 import Foundation
 import TestLanes
 import Testing

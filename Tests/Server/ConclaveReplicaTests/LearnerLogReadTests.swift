@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 import Testing
 
 /// How a leader reads its log when many lagging learners need transactions from it at once.

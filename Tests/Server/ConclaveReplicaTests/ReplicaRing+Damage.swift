@@ -1,9 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 import Testing
 
 extension ReplicaRing {

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// Servers of an ensemble whose disks stand still. A tick has 2 s, syncLimit is 5 ticks, and 16 KiB may wait for a disk: with

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// When snapshots and purges are due, and that writes wait neither for them nor for a follower's log read.

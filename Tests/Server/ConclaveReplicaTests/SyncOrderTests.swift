@@ -1,6 +1,6 @@
 import ConclaveCore
 import ConclaveReplica
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// Syncs among other requests of one client, wherever it is connected.

@@ -2,7 +2,6 @@ import ConclaveClient
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveSystem
-import ConclaveWire
 import TestFixtures
 import TestLanes
 import Testing

@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 import Testing
 
 /// Apache's server 3.8 that catches up under load can log a range of transactions twice.

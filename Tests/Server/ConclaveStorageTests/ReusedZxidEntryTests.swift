@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 import Testing
 
 /// Apache's server 3.9 logs a write that it could not decode under the number that it gave out last.

@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
-import ConclaveWire
 import Foundation
 import Testing
 

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
 
 /// Everything that can be seen of a tree, as one value that can be compared.

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
 
 /// The rules of the tree once more, in the plainest form: a dictionary of paths.

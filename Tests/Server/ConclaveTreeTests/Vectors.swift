@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 import Foundation
 import WireFixtures
 

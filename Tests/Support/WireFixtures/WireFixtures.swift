@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 // Encodings that only fake servers and tests need, and that the product therefore lacks.

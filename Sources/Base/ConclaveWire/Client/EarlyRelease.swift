@@ -15,43 +15,16 @@ import ConclaveCore
 /// know the extension leaves the -1 in place, and no server then announces the release.
 ///
 /// Source: ClientProtocol.md, "Early releases".
-package struct EarlyRelease: Equatable, Sendable {
-    /// The zxid of the releasing transaction.
-    package let zxid: Zxid
-    /// A server may announce the release once it has applied this transaction.
-    package let barrier: Zxid
-    package let receipt: NodePath
-    /// The path of the holder's node.
-    package let node: NodePath
-    /// The receipt's ACL, in which a waiter needs the READ permission.
-    package let acl: [ACL]
-
+package enum EarlyRelease {
     /// The data of a receipt whose holder asks for an announcement.
     package static let receiptData = receiptData(barrier: noBarrier)
     /// The bit that marks the type of an announced event.
     package static let eventFlag: Int32 = 0x100
 
     static let mark: Int32 = 0x4541_524C
-    private static let noBarrier = Zxid(rawValue: -1)
+    /// The barrier of a release to which no leader has given one.
+    package static let noBarrier = Zxid(rawValue: -1)
     private static let dataBytes = 12
-
-    /// Returns `nil` unless the transaction is a release to which the leader has given a barrier.
-    package init?(_ proposal: Proposal) {
-        guard proposal.operation == .multi else { return nil }
-        var reader = proposal.records
-        // A part consists of its type, its length and its record. Most multis fail this test without any allocation.
-        guard (try? reader.readInt32()) == 3, let type = try? reader.readInt32(), (try? reader.readInt32()) != nil,
-            let barrier = Self.readBarrier(of: OperationCode(rawValue: type), from: &reader), barrier != Self.noBarrier
-        else { return nil }
-        var (paths, acl) = ([NodePath](), [ACL]())
-        proposal.forEachRecord { record, recordACL in
-            guard paths.isEmpty || record.operation == .delete else { return }
-            if let recordACL { acl = recordACL }
-            paths.append(NodePath(utf8: Array(proposal.buffer[record.path])))
-        }
-        guard paths.count == 3, paths[0] == paths[1] else { return nil }
-        (zxid, self.barrier, receipt, node, self.acl) = (proposal.zxid, barrier, paths[0], paths[2], acl)
-    }
 
     package static func receiptData(barrier: Zxid) -> [UInt8] {
         var writer = ByteWriter(capacity: dataBytes)
@@ -88,7 +61,7 @@ package struct EarlyRelease: Equatable, Sendable {
 
     /// Reads the path and the data of a create, which begin its request and its record alike. Bytes that cannot be
     /// decoded are no receipt.
-    private static func readBarrier(of operation: OperationCode, from reader: inout ByteReader) -> Zxid? {
+    package static func readBarrier(of operation: OperationCode, from reader: inout ByteReader) -> Zxid? {
         guard operation == .create || operation == .create2, (try? reader.readPathRange()) != nil,
             (try? reader.readInt32()) == Int32(dataBytes), (try? reader.readInt32()) == mark
         else { return nil }

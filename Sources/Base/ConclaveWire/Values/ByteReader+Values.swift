@@ -9,6 +9,7 @@ extension ByteReader {
     }
 
     /// Reads a path without validating it. Throws if the path is null.
+    @inlinable
     package mutating func readPath() throws(DecodingError) -> NodePath {
         let range = try readPathRange()
         return NodePath(utf8: Array(bytes[range]))

@@ -3,12 +3,12 @@ import ConclaveCore
 /// The big-endian 32-bit halves of a 64-bit integer. Fixed-size records are assembled from such words and appended in
 /// one write, which needs one capacity check instead of one per field.
 extension Int64 {
-    @inlinable var upperWord: UInt32 { UInt32(truncatingIfNeeded: self >> 32).bigEndian }
-    @inlinable var lowerWord: UInt32 { UInt32(truncatingIfNeeded: self).bigEndian }
+    @inlinable package var upperWord: UInt32 { UInt32(truncatingIfNeeded: self >> 32).bigEndian }
+    @inlinable package var lowerWord: UInt32 { UInt32(truncatingIfNeeded: self).bigEndian }
 }
 
 extension Int32 {
-    @inlinable var word: UInt32 { UInt32(bitPattern: self).bigEndian }
+    @inlinable package var word: UInt32 { UInt32(bitPattern: self).bigEndian }
 }
 
 extension ByteWriter {
@@ -26,20 +26,6 @@ extension ByteWriter {
                 stat.pzxid.rawValue.upperWord, stat.pzxid.rawValue.lowerWord
             ))
     }
-
-    /// Appends node metadata in the 60-byte format of snapshots.
-    @inlinable
-    package mutating func writeStoredStat(_ stat: StoredStat) {
-        writeWords(
-            (
-                stat.czxid.rawValue.upperWord, stat.czxid.rawValue.lowerWord,
-                stat.mzxid.rawValue.upperWord, stat.mzxid.rawValue.lowerWord,
-                stat.ctime.upperWord, stat.ctime.lowerWord, stat.mtime.upperWord, stat.mtime.lowerWord,
-                stat.version.word, stat.childCreates.word, stat.aversion.word,
-                stat.owner.upperWord, stat.owner.lowerWord,
-                stat.pzxid.rawValue.upperWord, stat.pzxid.rawValue.lowerWord
-            ))
-    }
 }
 
 extension ByteReader {
@@ -53,15 +39,5 @@ extension ByteReader {
             ephemeralOwner: SessionID(rawValue: try readInt64()),
             dataLength: try readInt32(), numChildren: try readInt32(),
             pzxid: Zxid(rawValue: try readInt64()))
-    }
-
-    /// Reads node metadata in the 60-byte format of snapshots.
-    package mutating func readStoredStat() throws(DecodingError) -> StoredStat {
-        guard remaining >= 60 else { throw .truncated }
-        return StoredStat(
-            czxid: Zxid(rawValue: try readInt64()), mzxid: Zxid(rawValue: try readInt64()),
-            ctime: try readInt64(), mtime: try readInt64(),
-            version: try readInt32(), childCreates: try readInt32(), aversion: try readInt32(),
-            owner: try readInt64(), pzxid: Zxid(rawValue: try readInt64()))
     }
 }

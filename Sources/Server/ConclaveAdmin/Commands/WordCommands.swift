@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveTree
 
 /// The four-letter words.

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 
 /// Whether an ensemble survives the failure of one more server.
 struct QuorumMargin: Equatable {

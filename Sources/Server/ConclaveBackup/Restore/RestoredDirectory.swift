@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Creates a server's data directory during a restore, so that the server finds either all of the data or none.
 ///

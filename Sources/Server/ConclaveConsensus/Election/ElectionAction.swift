@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// An action that ``ElectionMachine`` asks its caller to perform.
 package enum ElectionAction: Equatable, Sendable {

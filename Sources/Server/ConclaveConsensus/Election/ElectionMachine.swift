@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Finds out who leads: fast leader election as one server of the ensemble sees it.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// A server's complete election logic: the votes and the connections that carry them.
 ///

@@ -1,4 +1,4 @@
-import ConclaveWire
+import ConclaveServerCore
 
 extension MemberSettings {
     /// Describes each setting in which another server differs noticeably from this one, together with the effect.

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 /// Asks replicas of an embedded ensemble for their ``MemberReport``, and keeps the latest answers.

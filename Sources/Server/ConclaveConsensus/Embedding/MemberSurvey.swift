@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Decides, from the answers to a ``MemberPoll``, what a server of an embedded ensemble does about its members.
 ///

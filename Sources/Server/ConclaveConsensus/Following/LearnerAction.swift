@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// An action that ``LearnerMachine`` asks its caller to perform, in order.
 ///

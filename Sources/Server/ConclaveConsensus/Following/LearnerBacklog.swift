@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Tracks the transactions that a learner has received and not yet committed, synced or acknowledged.
 ///

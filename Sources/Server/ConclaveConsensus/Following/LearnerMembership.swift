@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// The configurations that a learner knows of: in force, announced and proposed. Without `reconfigEnabled` none
 /// changes.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
 /// synchronises.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The newest committed transactions, kept in memory to bring reconnecting learners up to date.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// Tracks until when this server is certain to be the only leader. Replies to syncs and session checks wait for that
 /// certainty.

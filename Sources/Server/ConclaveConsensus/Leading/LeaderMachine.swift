@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// A leader, from the end of the election to the loss of its quorum.
 ///

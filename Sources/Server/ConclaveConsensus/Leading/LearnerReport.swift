@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// What a leader tells operators about one of its learners.
 package struct LearnerReport: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// A leader's connections to its learners. A packet for all learners is encoded only once.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// A leader's outstanding proposals, and how far each voter has acknowledged them.
 struct ProposalTracker: Sendable {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// Determines the roles and the leader after a committed reconfiguration.
 ///

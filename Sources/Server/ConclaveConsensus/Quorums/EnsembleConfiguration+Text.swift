@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// The text of a configuration: what `/zookeeper/config` holds, dynamic configuration files contain and servers
 /// exchange.

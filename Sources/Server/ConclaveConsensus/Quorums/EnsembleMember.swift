@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// One server of an ensemble as its configuration names it.
 ///

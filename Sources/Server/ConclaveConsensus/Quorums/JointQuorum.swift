@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// A configuration that is proposed and not in force yet.
 package struct PendingConfiguration: Equatable, Sendable {

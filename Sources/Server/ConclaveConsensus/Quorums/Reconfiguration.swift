@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// A client's request to change the members of an ensemble.
 ///

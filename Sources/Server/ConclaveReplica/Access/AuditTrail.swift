@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 /// Remembers who has asked for each write until its outcome is known, also if the client has gone by then.

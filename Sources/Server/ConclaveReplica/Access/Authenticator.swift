@@ -160,7 +160,7 @@ struct Authenticator: Sendable {
         switch connections[request.slot].credentials.login {
         // DIGEST-MD5 begins with an empty token, so any other first token means Kerberos.
         case .none where !token.isEmpty && options.access.acceptsKerberos, .kerberos:
-            guard token.count <= LoginPacket.maximumTokenBytes else {
+            guard token.count <= FrameLimit.loginTokenBytes else {
                 return failLogin(request, "the token is too long", &connections)
             }
             connections[credentials: request.slot].login = .judging(xid: request.xid)

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 
 /// Decides whether a server that has connected may use the id that it claims.
 package struct PeerAdmission: Sendable {

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveWire
+import ConclaveServerCore
 
 /// Logs in on a connection that this server has dialled, and holds back what the machine sends meanwhile. See
 /// ``PeerGate``.

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Recovers the data that a server has lost or found corrupt.
 ///

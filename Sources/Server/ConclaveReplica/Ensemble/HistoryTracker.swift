@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Tracks a server's cluster id, how far its history is known to be committed, and which data to preserve
 /// when a leader's history replaces it.

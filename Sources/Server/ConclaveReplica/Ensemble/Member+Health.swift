@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Feeds ``LeaderHealth`` with the state of the disk and the election.
 extension Member {

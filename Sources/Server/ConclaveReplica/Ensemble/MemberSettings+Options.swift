@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 extension MemberSettings {
     /// Collects the settings that a server with these options reports to its peers.

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Which servers make the ensemble: the configuration in force, and one that is proposed.
 struct Membership: Sendable {

@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Tells the operator what to do, from what a member has and what it has heard. Of the copies of one history, all members
 /// that have heard each other advise keeping the same. Between unrelated histories, the advice never picks one.

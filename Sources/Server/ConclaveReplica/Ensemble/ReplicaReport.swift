@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 
 /// What operators are told about a server's part in its ensemble.
 package struct ReplicaReport: Sendable {

@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 
 /// Decides whether a member leaves its own copy to join a history that `conclave data recover` has begun on another
 /// member. It does so only if it loses nothing by it. Its files are kept in any case.

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 
 /// A read-only view of a server for admin commands, the console and metrics.
 ///

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 
 /// The state of the ensemble against which a leader validates reconfiguration requests.
 ///

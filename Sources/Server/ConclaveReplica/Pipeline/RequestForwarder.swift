@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// A request from a learner to its leader. A leader also uses it internally to revalidate its own clients' sessions.
 package enum LeaderCall: Equatable, Sendable {

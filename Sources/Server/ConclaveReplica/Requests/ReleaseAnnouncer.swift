@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 
 /// Tells the waiters of a lock about a release that is proposed and not yet committed; see ``EarlyRelease``.
 ///
@@ -12,7 +12,7 @@ import ConclaveWire
 struct ReleaseAnnouncer: Sendable {
     private let checksRead: Bool
     /// The releases in flight in the order of their zxids. The limit on outstanding requests bounds their number.
-    private var releases: [(release: EarlyRelease, isAnnounced: Bool)] = []
+    private var releases: [(release: ProposedRelease, isAnnounced: Bool)] = []
     /// Reused between announcements to avoid allocations.
     private var watchers: [UInt64] = []
 
@@ -21,7 +21,7 @@ struct ReleaseAnnouncer: Sendable {
     var isEmpty: Bool { releases.isEmpty }
 
     mutating func proposed(_ proposal: Proposal, _ connections: inout ConnectionTable) {
-        guard let release = EarlyRelease(proposal) else { return }
+        guard let release = ProposedRelease(proposal) else { return }
         releases.append((release, false))
         announceIfDue(releases.count - 1, &connections)
     }
@@ -54,7 +54,7 @@ struct ReleaseAnnouncer: Sendable {
     }
 
     /// Sends the receipt's event first, so that the waiter has it by the time the deletion wakes it.
-    private mutating func announce(_ release: EarlyRelease, _ connections: inout ConnectionTable) {
+    private mutating func announce(_ release: ProposedRelease, _ connections: inout ConnectionTable) {
         let acl = checksRead && release.acl != .open ? release.acl : nil
         send(.created, release.receipt, readableBy: acl, &connections)
         send(.deleted, release.node, readableBy: acl, &connections)

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The role of a leader: joins a ``LeaderMachine`` to clients, log and disk.
 struct Leading: Sendable {

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The role of a follower or an observer: joins a ``LearnerMachine`` to clients, log and disk.
 struct Learning: Sendable {

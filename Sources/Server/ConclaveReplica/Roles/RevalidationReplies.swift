@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Holds a leader's replies to session revalidations until they are safe to send.
 ///

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Performs the background requests (``StorageRequest/isBackground``) while the log thread appends. After an error all
 /// further requests throw `.stopped`.

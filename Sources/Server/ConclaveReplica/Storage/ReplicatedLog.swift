@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Tracks how far this server's history is logged, synced and committed, and holds its epochs and newest transactions.
 ///

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Writes snapshots in small parts, so that the event loop never stalls. Each part goes to the disk and to any learners
 /// that need the whole tree.

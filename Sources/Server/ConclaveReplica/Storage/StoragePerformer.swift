@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Performs the storage requests of a ``ReplicaMachine`` on the thread that calls it.
 package protocol StoragePerforming: SendableMetatype {

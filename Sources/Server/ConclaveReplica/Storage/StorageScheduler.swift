@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// A change to the history on disk. Steps are performed in the order in which they were queued.
 package enum StorageStep: Sendable {

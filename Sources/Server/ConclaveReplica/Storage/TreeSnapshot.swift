@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Encodes a whole tree as a snapshot, one slice at a time.
 package struct TreeSnapshot: SnapshotBody {

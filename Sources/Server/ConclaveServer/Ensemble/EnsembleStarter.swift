@@ -3,7 +3,6 @@ import ConclaveCore
 import ConclaveReplica
 import ConclaveStorage
 import ConclaveSystem
-import ConclaveWire
 
 /// The startup steps that only an ensemble member needs.
 enum EnsembleStarter {

@@ -2,7 +2,6 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveTransport
-import ConclaveWire
 
 /// Makes and closes the connections that ``PeerInstances`` calls for.
 extension PeerNetwork {

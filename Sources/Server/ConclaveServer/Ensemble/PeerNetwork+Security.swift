@@ -6,7 +6,6 @@ import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
 import ConclaveTree
-import ConclaveWire
 
 /// Authenticates a connection between servers before it is used: first TLS, then SASL, then a check against the server
 /// list.

@@ -5,7 +5,6 @@ import ConclaveReplica
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport
-import ConclaveWire
 
 /// Receives the events of connections to other servers. All methods are called on the event loop.
 protocol PeerNetworkDelegate: AnyObject {

@@ -6,7 +6,6 @@ import ConclaveStartup
 import ConclaveStorage
 import ConclaveSystem
 import ConclaveTree
-import ConclaveWire
 
 /// A data directory that has been recovered, with the loaded tree and the open store.
 struct OpenedData {

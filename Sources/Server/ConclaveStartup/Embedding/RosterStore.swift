@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Keeps the ``MemberRoster`` in the data directory of an embedded replica. The caller must hold the directory's lock.
 package struct RosterStore<D: Disk> {

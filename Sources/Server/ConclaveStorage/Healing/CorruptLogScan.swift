@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Scans a log, continuing past corruption, to find the intact entries and the corrupt ranges between them.
 struct CorruptLogScan {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 /// What an operator has decided about a data directory.

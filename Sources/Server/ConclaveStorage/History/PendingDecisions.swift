@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The operator's decisions that wait in a data directory for the server's next start.
 package struct PendingDecisions<D: Disk> {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// What the operator should do about a server that has no leader or refuses to start. ``text(for:)`` words every
 /// remedy, together with the writes that it loses.

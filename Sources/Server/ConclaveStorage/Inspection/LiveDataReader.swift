@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Reads, without modifying them, the files of a server that may be appending, purging and truncating concurrently.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Reads and verifies a single log or snapshot for the inspection tools, without modifying it.
 package enum StoredFile {

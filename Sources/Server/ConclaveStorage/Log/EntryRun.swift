@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The fast path of log replay: decodes entries that are fully buffered, intact and consecutively numbered.
 ///

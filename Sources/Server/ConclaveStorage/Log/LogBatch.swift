@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Consecutive transactions, encoded as log entries and ready to be written.
 package struct LogBatch: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The result of reading the next entry of a log file.
 enum LogStep {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 extension LogFormat {
     /// No transaction is shorter than its header.

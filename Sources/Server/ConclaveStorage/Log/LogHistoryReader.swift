@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The position of a transaction in a log, which lets the next read resume without scanning the file from its
 /// start.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Loads the newest intact snapshot and replays every later transaction.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Repairs individual log entries when no quorum of intact servers is left.
 ///

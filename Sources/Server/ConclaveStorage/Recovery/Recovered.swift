@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// A recovery target that discards everything. It is used to verify files.
 struct NoTarget: RecoveryTarget {

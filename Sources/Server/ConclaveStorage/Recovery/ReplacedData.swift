@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// The part of the local history that is preserved on disk when the leader's history replaces it.
 package enum PreservedHistory: Equatable, Sendable {

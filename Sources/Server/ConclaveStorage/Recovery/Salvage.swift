@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// Finds the part of a history that can be loaded although its files are damaged.
 struct Salvage<D: Disk> {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Decodes the snapshot nodes that are completely contained in a buffer.
 ///

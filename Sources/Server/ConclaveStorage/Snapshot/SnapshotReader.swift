@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Reads one snapshot file incrementally in bounded memory, and verifies its checksums (seals).
 ///

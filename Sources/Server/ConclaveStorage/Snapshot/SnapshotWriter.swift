@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 
 /// Writes a snapshot to a temporary file, which is renamed once it is complete, synced and verified.
 ///

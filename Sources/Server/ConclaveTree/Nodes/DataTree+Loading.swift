@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// A problem that was found while loading a snapshot. The tree is still consistent.
 package enum LoadProblem: Equatable, Sendable {

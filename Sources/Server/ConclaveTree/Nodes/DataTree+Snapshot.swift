@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// A node as a snapshot holds it.
 package struct SnapshotNode: Equatable, Sendable {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// The settings of a tree, which are fixed for its lifetime.
 package struct TreeOptions: Sendable {

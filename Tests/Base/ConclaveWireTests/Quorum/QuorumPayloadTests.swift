@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// The payloads in the data field of quorum packets.

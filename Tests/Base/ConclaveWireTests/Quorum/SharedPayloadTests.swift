@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// Payloads are not copied one by one, and must still be what was sent, for as long as they are kept.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// Election connections behind proxies, pulses, and what the log says of a server that cannot be reached.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 @Suite("Decisions about the members of an embedded ensemble")

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// The opening packet, what follows it up to UPTODATE, and what must be on disk when.

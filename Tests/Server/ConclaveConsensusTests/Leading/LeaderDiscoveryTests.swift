@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// Agreeing on the epoch: the leader's steps of QuorumProtocol.md, section 7.1.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 @testable import ConclaveConsensus

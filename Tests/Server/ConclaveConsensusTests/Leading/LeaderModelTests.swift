@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import TestLanes
 import Testing
 

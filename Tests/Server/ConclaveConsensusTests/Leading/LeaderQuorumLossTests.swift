@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// The end of a leader's term: QuorumProtocol.md, section 7.5.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// A follower that serves observers in its leader's place.

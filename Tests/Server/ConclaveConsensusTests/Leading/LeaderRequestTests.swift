@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveWire
+import ConclaveServerCore
 import Testing
 
 /// What learners ask of an active leader, and what they must not ask: QuorumProtocol.md, section 7.4.

@@ -1,9 +1,9 @@
 import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveTree
-import ConclaveWire
 
 @testable import ConclaveStorage
 

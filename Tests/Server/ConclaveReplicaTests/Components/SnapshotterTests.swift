@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveTree
-import ConclaveWire
 import Testing
 
 @testable import ConclaveReplica

@@ -1,10 +1,10 @@
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 import TestLanes
 import Testing
 

@@ -1,9 +1,9 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// Starts a standalone server's storage again and again on one simulated disk.
 struct StandaloneStarts {

@@ -1,9 +1,9 @@
 import ConclaveBackup
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
-import ConclaveWire
 
 /// The state between two operator steps: three stopped members, a backup, old disk copies and the clients' writes. It
 /// is a value, so sequences with a common prefix share it.

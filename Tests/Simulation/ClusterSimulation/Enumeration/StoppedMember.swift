@@ -1,8 +1,8 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// A member between two runs: its disk, its configuration, and what the judges know about its past.
 struct StoppedMember: Sendable {

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Hashes everything that a value stores. It uses reflection, so a new field of a machine is included automatically.
 struct Fingerprint {

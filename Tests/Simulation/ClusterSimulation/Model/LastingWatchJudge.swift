@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 
 /// Checks persistent and recursive watches. In each spell, the client must receive one event for every change, in the

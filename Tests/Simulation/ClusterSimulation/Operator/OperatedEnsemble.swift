@@ -1,9 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 
 /// Up to five machines at two sites, with their links and disks, in simulated time. It carries out the actions of the
 /// servers.

@@ -1,11 +1,11 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// One machine of an ensemble that an operator looks after: its disk, its list of servers, and its process if it is
 /// running.

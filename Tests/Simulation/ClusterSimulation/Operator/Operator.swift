@@ -1,8 +1,8 @@
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 
 /// The simulated human operator of an ``OperatorRun``.
 struct Operator {

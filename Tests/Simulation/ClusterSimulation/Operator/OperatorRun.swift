@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 
 /// A run of one ensemble with an operator. The operator grows the ensemble and handles its disks at random moments,

@@ -1,10 +1,10 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The settings of the servers in one run. They differ from seed to seed, and their limits are so small that everything
 /// happens within seconds.

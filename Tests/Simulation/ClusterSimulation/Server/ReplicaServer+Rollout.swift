@@ -1,9 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
-import ConclaveWire
 
 /// The server of a replica whose members are changed by a ``Rollout``. Its id comes from its roster, as in the product.
 extension ReplicaServer {

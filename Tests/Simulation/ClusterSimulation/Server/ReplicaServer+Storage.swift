@@ -1,9 +1,9 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
-import ConclaveWire
 
 /// The work of the two storage threads. Which of them runs next is chosen at random.
 extension ReplicaServer {

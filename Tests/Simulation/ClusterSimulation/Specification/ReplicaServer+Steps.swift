@@ -1,10 +1,10 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 
 /// The steps that the server reports to a ``StepChecker``.
 extension ReplicaServer {

@@ -1,7 +1,7 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveTree
-import ConclaveWire
 
 /// Checks the contents of snapshots. In the model, SNAP carries a prefix of the history, so a real snapshot must carry
 /// the state that this prefix produces.

@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
-import ConclaveWire
 
 /// The model's `msgs`: a packet becomes a message when it is sent, and takes effect when its last byte has arrived.
 extension ZabModel {

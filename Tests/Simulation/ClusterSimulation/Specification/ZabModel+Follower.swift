@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
-import ConclaveWire
 
 /// The actions of a follower. An observer has the same actions, but belongs to no quorum.
 extension ZabModel {

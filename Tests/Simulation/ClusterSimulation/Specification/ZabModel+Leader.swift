@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
-import ConclaveWire
 
 /// The actions of a leader. A follower that serves observers sends the same packets, for the transactions that it knows
 /// to be committed.

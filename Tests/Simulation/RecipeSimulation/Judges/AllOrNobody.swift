@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import Recipes
 
 /// A change has one decision, which every participant follows. It is committed only if all participants have prepared,

@@ -1,10 +1,10 @@
 import ClusterSimulation
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree
-import ConclaveWire
 import Recipes
 
 /// Nodes that have given out nearly all of their sequence numbers. The servers of a service begin with them.

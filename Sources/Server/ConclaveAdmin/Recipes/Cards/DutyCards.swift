@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import RecipeLayouts
 
 /// Builds the console's cards for recipes in which one process does the work while others stand by.

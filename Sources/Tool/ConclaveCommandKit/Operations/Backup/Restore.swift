@@ -1,9 +1,9 @@
 import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveSystem
-import ConclaveWire
 
 /// Creates servers' data directories from a backup on the local disk. All methods perform blocking I/O.
 package struct Restore {

@@ -1,6 +1,6 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
-import ConclaveWire
 
 /// Collects statistics while a snapshot is read, and prints them.
 struct SnapshotSummary: RecoveryTarget {

@@ -1,5 +1,6 @@
 import ConclaveArguments
 import ConclaveCore
+import ConclaveServerCore
 
 /// Transactions as lines and as JSON.
 package struct TransactionPrinter: Sendable {

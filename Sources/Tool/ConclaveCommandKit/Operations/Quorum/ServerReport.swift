@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 
 /// What a server process tells the `conclave quorum` that started it.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSystem
 
 /// What `conclave server` writes: one line for each event, as text or as JSON.

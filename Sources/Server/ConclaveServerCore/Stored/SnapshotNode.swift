@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// A node record of a snapshot, decoded without copying its path or data.
 package struct SnapshotNode: Equatable, Sendable {

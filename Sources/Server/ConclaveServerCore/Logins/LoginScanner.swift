@@ -1,3 +1,6 @@
+import ConclaveIdentity
+import ConclaveWire
+
 /// Splits a JAAS login file into words and punctuation, as Java's `StreamTokenizer` does.
 struct LoginScanner {
     enum Token: Equatable {

@@ -1,3 +1,5 @@
+import ConclaveIdentity
+
 /// A plain-text list of user names and passwords. Errors and warnings give the line number but never a password.
 ///
 /// ```

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// An encoded transaction, in the form that is logged, proposed and applied: a header, a record and an optional digest.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// A session that has recently been active, with its timeout.
 package struct SessionTouch: Equatable, Sendable {

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// One entry of the replicated log: the requesting session, the zxid, and the change to apply.
 ///
 /// A request is validated before it becomes a transaction, so applying a transaction cannot fail.

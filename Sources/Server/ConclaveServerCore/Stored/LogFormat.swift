@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// The layout of transaction logs.
 ///

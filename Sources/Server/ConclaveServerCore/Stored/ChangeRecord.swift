@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// The log record for a change to one node, or for an error, decoded without copying. Its path and data are ranges
 /// within the encoded bytes. The ACL is passed separately, so that a record holds no references and is cheap to copy.

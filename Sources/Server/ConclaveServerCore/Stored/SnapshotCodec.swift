@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Encodes and decodes the sections of an uncompressed snapshot file.
 ///

@@ -1,3 +1,5 @@
+import ConclaveCore
+
 /// Receives the snapshot and the transactions that are read from disk during recovery. An implementation either builds
 /// the data tree or only verifies the files.
 package protocol RecoveryTarget {

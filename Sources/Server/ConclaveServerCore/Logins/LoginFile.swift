@@ -1,3 +1,6 @@
+import ConclaveIdentity
+import ConclaveWire
+
 /// A Java (JAAS) login file, in which Apache ZooKeeper deployments keep user names and passwords.
 ///
 /// ```

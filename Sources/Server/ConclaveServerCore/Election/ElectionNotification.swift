@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// A leader election message, which carries the sender's vote and current state.
 ///

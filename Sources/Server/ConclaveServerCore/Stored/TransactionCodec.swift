@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Encodes and decodes transactions in the format that logs and proposals share.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// A 12-byte entry in a snapshot's session table.
 package struct SnapshotSession: Equatable, Sendable {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// One message of the SASL exchange between two servers.
 ///
@@ -15,7 +16,6 @@ package struct LoginPacket: Equatable, Sendable {
     }
 
     package static let magic: [UInt8] = [0x5F, 0x24, 0x35, 0x01, 0x35, 0x01, 0xED, 0xCC]
-    package static let maximumTokenBytes = 65_536
 
     package let status: Status
     package let token: [UInt8]
@@ -42,7 +42,7 @@ package struct LoginPacket: Equatable, Sendable {
             throw .invalid("SASL packet")
         }
         let length = try reader.readInt32()
-        guard length >= -1, length <= maximumTokenBytes else { throw .badLength(length) }
+        guard length >= -1, length <= FrameLimit.loginTokenBytes else { throw .badLength(length) }
         let end = reader.offset + max(0, Int(length))
         guard bytes.count >= end else { return nil }
         defer { bytes.removeFirst(end) }

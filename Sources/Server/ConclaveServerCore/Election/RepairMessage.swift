@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// A request for log entries, or its reply, with which servers repair a corrupt log over their election ports. Only
 /// Conclave's servers understand these messages. Other servers read them as votes with an unknown state and ignore

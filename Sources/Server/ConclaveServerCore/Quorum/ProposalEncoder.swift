@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 /// Encodes consecutive transactions into one buffer, which their ``Proposal``s then share.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveWire
 
 extension TransactionCodec {
     /// Decodes a transaction that extends to the end of the reader.

@@ -1,3 +1,5 @@
+public import ConclaveCore
+
 /// An event on a server, for logs and metrics.
 ///
 /// It contains paths of files, zxids, session ids and addresses, never the data of nodes or credentials.

@@ -1,0 +1,2 @@
+// A program that runs a server also gets `ServerEvent` and `ServerID`.
+@_exported public import ConclaveServerCore

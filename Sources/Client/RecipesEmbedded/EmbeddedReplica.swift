@@ -44,7 +44,7 @@ struct EmbeddedReplica {
         options.sessionFile = directory.sessionFile
         // A call that threw would usually end the body, and with it the server that the other members are waiting for.
         options.awaitsFirstQuorum = options.connectTimeout == ZooKeeperClient.Options().connectTimeout
-        let warn: @Sendable (ServerEvent) -> Void = { [log] in log.tell($0) }
+        let warn: ReplicaHooks.Warn = { [log] in log.tell(ServerEvent($0, $1, $2 ? .authenticationFailed : .other)) }
         options.replica = ReplicaHooks(
             isReady: { [login] in login.isAccepted && server.isReady },
             loginEnded: { [login] in login.isAccepted = $0 }, warn: log.hasListener ? warn : nil)

@@ -3,17 +3,19 @@ import ConclaveCore
 /// Connects a client to the replica of an embedded ensemble in which it runs. The closures must not block, because the
 /// client calls them on its event loop.
 package struct ReplicaHooks: Sendable {
+    package typealias Warn = @Sendable (EventLevel, _ message: String, _ isLoginRefused: Bool) -> Void
+
     /// Returns whether the replica is ready.
     package let isReady: @Sendable () -> Bool
     /// Receives `true` when a server has accepted the client, and `false` when a server has refused its login. It is
     /// called before any waiting call learns the outcome.
     let loginEnded: @Sendable (_ isAccepted: Bool) -> Void
     /// Receives the warnings and errors of the client and its recipes, which then do not go to standard error.
-    let warn: (@Sendable (ServerEvent) -> Void)?
+    let warn: Warn?
 
     package init(
         isReady: @escaping @Sendable () -> Bool, loginEnded: @escaping @Sendable (Bool) -> Void,
-        warn: (@Sendable (ServerEvent) -> Void)?
+        warn: Warn?
     ) {
         (self.isReady, self.loginEnded, self.warn) = (isReady, loginEnded, warn)
     }
@@ -25,12 +27,10 @@ package struct ReplicaHooks: Sendable {
         default: break
         }
         guard event.level >= .warning else { return }
-        warn?(
-            ServerEvent(
-                event.level, "client: \(event)", event.kind == .authenticationFailed ? .authenticationFailed : .other))
+        warn?(event.level, "client: \(event)", event.kind == .authenticationFailed)
     }
 
     func happened(_ event: RecipeEvent) {
-        if event.level >= .warning { warn?(ServerEvent(event.level, "client: \(event)")) }
+        if event.level >= .warning { warn?(event.level, "client: \(event)", false) }
     }
 }

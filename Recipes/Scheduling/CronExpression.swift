@@ -57,24 +57,31 @@ struct CronExpression: Hashable, Sendable {
     func first(from start: Int64) -> Int64? {
         var day = CalendarDay(second: start)
         let last = day.number + Self.horizonDays
+        var (year, month, dayOfMonth) = day.date
         while day.number <= last {
-            guard months.contains(day.month) else {
-                day = day.firstOfNextMonth
-                continue
+            let end = CalendarDay(year: year, month: month + 1)
+            while months.contains(month), day != end {
+                let midnight = day.number * CalendarDay.seconds
+                if fits(dayOfMonth, weekday: day.weekday, left: end.number - day.number),
+                    let time = firstOfDay(from: Int(max(0, start - midnight)))
+                {
+                    return midnight + Int64(time)
+                }
+                day = CalendarDay(number: day.number + 1)
+                dayOfMonth += 1
             }
-            let midnight = day.number * CalendarDay.seconds
-            if fits(day), let time = firstOfDay(from: Int(max(0, start - midnight))) { return midnight + Int64(time) }
-            day = CalendarDay(number: day.number + 1)
+            (day, dayOfMonth) = (end, 1)
+            (year, month) = month == 12 ? (year + 1, 1) : (year, month + 1)
         }
         return nil
     }
 
-    private func fits(_ day: CalendarDay) -> Bool {
-        let left = day.firstOfNextMonth.number - day.number
-        let byDay = days.contains(day.day) || left == 1 && days.contains(CronField.lastDay)
+    /// - Parameter left: the number of days that the month has left, including this one.
+    private func fits(_ day: Int, weekday: Int, left: Int64) -> Bool {
+        let byDay = days.contains(day) || left == 1 && days.contains(CronField.lastDay)
         let byWeekday =
-            weekdays.contains(day.weekday) || weekdays.contains(CronField.weekday(day.weekday, week: (day.day + 6) / 7))
-            || left <= 7 && weekdays.contains(CronField.weekday(day.weekday, week: CronField.lastWeek))
+            weekdays.contains(weekday) || weekdays.contains(CronField.weekday(weekday, week: (day + 6) / 7))
+            || left <= 7 && weekdays.contains(CronField.weekday(weekday, week: CronField.lastWeek))
         return days.isWildcard || weekdays.isWildcard ? byDay && byWeekday : byDay || byWeekday
     }
 

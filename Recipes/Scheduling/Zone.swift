@@ -2,8 +2,9 @@ import ConclaveCore
 
 /// A time zone, which gives the offset from UTC at any time. All numbers are seconds.
 ///
-/// Zones are read from the system's files, which system updates keep current. Using Foundation's time zones would link
-/// ICU into every program.
+/// Zones are read from the system's files, which system updates keep current. FoundationEssentials knows no named zone
+/// such as `Europe/Berlin`. Linking ICU for them would make a static program about four times as large, and its zones
+/// would no longer follow the system's updates.
 ///
 /// - Source: RFC 8536, the Time Zone Information Format, version 2 and later.
 package struct Zone: Hashable, Sendable {
@@ -72,7 +73,7 @@ package struct Zone: Hashable, Sendable {
     func period(at time: Int64) -> Period {
         var known = changes
         if let rule, let last = changes.last, last.time <= time {
-            let ruled = rule.changes(around: CalendarDay(second: time).year).filter { $0.time > last.time }
+            let ruled = rule.changes(around: CalendarDay(second: time).date.year).filter { $0.time > last.time }
             known = [changes.count == 1 ? Change(time: last.time, offset: rule.standard) : last] + ruled
         }
         let index = known.lastIndex { $0.time <= time } ?? 0

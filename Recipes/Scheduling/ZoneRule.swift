@@ -20,7 +20,7 @@ struct ZoneRule: Hashable, Sendable {
             case .inMonth(let month, let week, let weekday):
                 let first = CalendarDay(year: year, month: month)
                 let day = first.number + Int64((weekday - first.weekday + 7) % 7 + 7 * (week - 1))
-                return day < first.firstOfNextMonth.number ? day : day - 7
+                return week < 5 || day < CalendarDay(year: year, month: month + 1).number ? day : day - 7
             }
         }
     }

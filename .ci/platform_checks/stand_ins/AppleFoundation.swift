@@ -6,10 +6,6 @@
 
 // MARK: Values
 
-public struct DateComponents: Codable, Sendable {
-    public init(hour: Int? = nil, minute: Int? = nil) { fatalError() }
-}
-
 public struct DateInterval: Codable, Sendable {
     public init(start: Date, duration: TimeInterval) { fatalError() }
 }
@@ -34,7 +30,6 @@ extension Measurement: Sendable where UnitType: Sendable {}
 
 extension Data {
     public init(count: Int) { fatalError() }
-    public init?(base64Encoded: String) { fatalError() }
     public init(contentsOf: URL) throws { fatalError() }
     public func write(to: URL) throws { fatalError() }
     public func range(of: Data) -> Range<Int>? { fatalError() }
@@ -42,13 +37,8 @@ extension Data {
 }
 
 extension Date {
-    public struct ISO8601FormatStyle: Sendable {
-        public static var iso8601: Self { fatalError() }
-    }
-
     public init(_: String, strategy: ISO8601FormatStyle) throws { fatalError() }
     public init(timeIntervalSinceReferenceDate: TimeInterval) { fatalError() }
-    public func formatted(_: ISO8601FormatStyle) -> String { fatalError() }
     public static func + (_: Date, _: TimeInterval) -> Date { fatalError() }
     public static func - (_: Date, _: TimeInterval) -> Date { fatalError() }
 }

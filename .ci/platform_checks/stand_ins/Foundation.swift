@@ -5,6 +5,8 @@
 public struct Data: RandomAccessCollection, MutableCollection, RangeReplaceableCollection, Hashable, Codable, Sendable {
     public init() {}
     public init(_: some Sequence<UInt8>) {}
+    public init?(base64Encoded: String) { fatalError() }
+    public func base64EncodedString() -> String { fatalError() }
     public var startIndex: Int { fatalError() }
     public var endIndex: Int { fatalError() }
     public subscript(_: Int) -> UInt8 {
@@ -25,6 +27,10 @@ public protocol LocalizedError: Error {
 public typealias TimeInterval = Double
 
 public struct Date: Comparable, Hashable, Codable, Sendable {
+    public struct ISO8601FormatStyle: Sendable {
+        public static var iso8601: Self { fatalError() }
+    }
+
     public init() {}
     public init(timeIntervalSince1970: TimeInterval) {}
     public init(timeIntervalSinceNow: TimeInterval) {}
@@ -36,12 +42,32 @@ public struct Date: Comparable, Hashable, Codable, Sendable {
     public var timeIntervalSinceNow: TimeInterval { fatalError() }
     public func timeIntervalSince(_: Date) -> TimeInterval { fatalError() }
     public func addingTimeInterval(_: TimeInterval) -> Date { fatalError() }
+    public func formatted(_: ISO8601FormatStyle) -> String { fatalError() }
     public static func < (_: Date, _: Date) -> Bool { fatalError() }
 }
 
-public struct TimeZone: Hashable, Codable, Sendable {}
+public struct TimeZone: Hashable, Codable, Sendable {
+    public static var gmt: TimeZone { fatalError() }
+}
+
 public struct Locale: Hashable, Codable, Sendable {}
-public struct Calendar: Hashable, Codable, Sendable {}
+
+public struct DateComponents: Codable, Sendable {
+    public init(year: Int? = nil, month: Int? = nil, hour: Int? = nil, minute: Int? = nil) { fatalError() }
+    public var year: Int?
+    public var month: Int?
+    public var day: Int?
+}
+
+public struct Calendar: Hashable, Codable, Sendable {
+    public enum Identifier: Sendable { case gregorian }
+    public enum Component: Sendable { case year, month, day }
+
+    public init(identifier: Identifier) { fatalError() }
+    public var timeZone: TimeZone
+    public func date(from: DateComponents) -> Date? { fatalError() }
+    public func dateComponents(_: Set<Component>, from: Date) -> DateComponents { fatalError() }
+}
 
 public struct Decimal: Hashable, Codable, Sendable {
     public init?(string: String) { fatalError() }

@@ -1,6 +1,8 @@
 import ConclaveCore
 
 /// Parses the ISO 8601 dates that people and other programs write into JSON.
+///
+/// Foundation's `.iso8601` refuses `2027-03-01` and a time without seconds, and accepts 30 February and trailing text.
 enum TimestampText {
     /// Returns the seconds since 1970, or `nil` if the text is not a date.
     ///

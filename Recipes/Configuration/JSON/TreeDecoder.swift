@@ -7,6 +7,9 @@ import ConclaveCore
 /// missing or unread (``SettingSlips``). A missing field that the type asks for by name comes from the defaults. The
 /// decoders throw the same cases of `DecodingError` as `JSONDecoder`, but always with
 /// the field and the expected type.
+///
+/// `JSONDecoder` has no defaults, and adding them around it changes the meaning of stored settings. Neither merging
+/// over the default nor supplying each key that it misses can tell a struct from a dictionary, an enum or an optional.
 final class TreeDecoder: Decoder {
     /// A member of the object, or an element of the list.
     struct Entry {

@@ -1,38 +1,49 @@
-/// A date in the Gregorian calendar. The conversions use 400-year cycles whose years begin on 1 March, so that a leap
-/// day is the last day of its year.
+#if canImport(FoundationEssentials)
+import FoundationEssentials
+#else
+import Foundation
+#endif
+
+/// A day in the Gregorian calendar, which is extended to all earlier years as in ISO 8601.
+///
+/// Foundation's calendar is Julian before 1582 and has a limited range. The Gregorian calendar repeats every 400 years,
+/// so Foundation is asked about the corresponding day in the years 2000 to 2399.
 package struct CalendarDay: Hashable, Sendable {
     /// Days since 1970-01-01.
     package let number: Int64
-    package let year: Int64
-    /// The month, from 1 to 12.
-    package let month: Int
-    /// The day of the month, from 1 to 31.
-    package let day: Int
 
     package static let seconds: Int64 = 86_400
+    private static let cycleDays: Int64 = 146_097
+    /// The number of 2000-01-01.
+    private static let cycleStart: Int64 = 10_957
+    private static let calendar = {
+        var calendar = Calendar(identifier: .gregorian)
+        calendar.timeZone = .gmt
+        return calendar
+    }()
 
-    package init(number: Int64) {
-        let shifted = number + 719_468
-        let era = shifted.dividedDown(by: 146_097)
-        let dayOfEra = shifted - era * 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let shiftedMonth = (5 * dayOfYear + 2) / 153
-        self.number = number
-        day = Int(dayOfYear - (153 * shiftedMonth + 2) / 5) + 1
-        month = Int(shiftedMonth < 10 ? shiftedMonth + 3 : shiftedMonth - 9)
-        year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
+    package init(number: Int64) { self.number = number }
+
+    /// Creates the day that contains a Unix time, given in seconds.
+    package init(second: Int64) { number = second.dividedDown(by: Self.seconds) }
+
+    /// Creates a day from its date. `month` may be 13, and `day` may lie beyond the month's end; both carry over.
+    package init(year: Int64, month: Int, day: Int = 1) {
+        let cycles = (year - 2000).dividedDown(by: 400)
+        guard let first = Self.calendar.date(from: DateComponents(year: Int(year - cycles * 400), month: month)) else {
+            preconditionFailure("the year \(year) has no month \(month)")
+        }
+        number = Int64(first.timeIntervalSince1970) / Self.seconds + cycles * Self.cycleDays + Int64(day - 1)
     }
 
-    /// Creates the date that contains a Unix time, given in seconds.
-    package init(second: Int64) { self.init(number: second.dividedDown(by: Self.seconds)) }
-
-    /// Creates a date from its components. `month` may be 13, which means January of the next year.
-    package init(year: Int64, month: Int, day: Int = 1) {
-        let years = month <= 2 ? year - 1 : year
-        let leapDays = years.dividedDown(by: 4) - years.dividedDown(by: 100) + years.dividedDown(by: 400)
-        let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
-        self.init(number: 365 * years + leapDays + Int64(dayOfYear) - 719_468)
+    /// The year, the month from 1 to 12, and the day of the month from 1 to 31.
+    package var date: (year: Int64, month: Int, day: Int) {
+        let (midnight, years) = withinCycle
+        let parts = Self.calendar.dateComponents([.year, .month, .day], from: midnight)
+        guard let year = parts.year, let month = parts.month, let day = parts.day else {
+            preconditionFailure("the day \(number) has no date")
+        }
+        return (Int64(year) + years, month, day)
     }
 
     /// The day of the week, from 0 for Sunday to 6 for Saturday.
@@ -41,15 +52,28 @@ package struct CalendarDay: Hashable, Sendable {
     /// The abbreviated day of the week, from `Sun` to `Sat`.
     package var weekdayName: Substring { "SunMonTueWedThuFriSat".dropFirst(weekday * 3).prefix(3) }
 
-    /// A time on this day as Java prints it: `Sat Nov 21 04:07:50 UTC 2026`.
-    package func javaText(secondOfDay second: Int, zone: String) -> String {
-        let two = { (number: Int) in number < 10 ? "0\(number)" : "\(number)" }
-        let name = "JanFebMarAprMayJunJulAugSepOctNovDec".dropFirst(month * 3 - 3).prefix(3)
-        let clock = "\(two(second / 3_600)):\(two(second / 60 % 60)):\(two(second % 60))"
-        return "\(weekdayName) \(name) \(two(day)) \(clock) \(zone) \(year)"
+    /// Formats a Unix time in seconds as in ISO 8601, without a zone: `2026-11-21T04:07:50`.
+    package static func isoText(second: Int64, separator: Character = "T") -> String {
+        let day = CalendarDay(second: second)
+        let (midnight, years) = day.withinCycle
+        let text = midnight.addingTimeInterval(Double(second - day.number * seconds)).formatted(.iso8601)
+        let year = years == 0 ? String(text.prefix(4)) : String(day.date.year)
+        return "\(year)\(text.dropFirst(4).prefix(6))\(separator)\(text.dropLast().suffix(8))"
     }
 
-    package var firstOfNextMonth: CalendarDay { CalendarDay(year: year, month: month + 1) }
+    /// Formats a Unix time in seconds as Java does: `Sat Nov 21 04:07:50 UTC 2026`. `zone` is only a label.
+    package static func javaText(second: Int64, zone: String = "UTC") -> String {
+        let (day, text) = (CalendarDay(second: second), isoText(second: second, separator: " "))
+        let date = day.date
+        let month = "JanFebMarAprMayJunJulAugSepOctNovDec".dropFirst(date.month * 3 - 3).prefix(3)
+        return "\(day.weekdayName) \(month) \(text.suffix(11)) \(zone) \(date.year)"
+    }
+
+    /// The start of the corresponding day in the years 2000 to 2399, and how many years later this day is.
+    private var withinCycle: (midnight: Date, years: Int64) {
+        let cycles = (number - Self.cycleStart).dividedDown(by: Self.cycleDays)
+        return (Date(timeIntervalSince1970: Double((number - cycles * Self.cycleDays) * Self.seconds)), cycles * 400)
+    }
 }
 
 extension Int64 {

@@ -6,5 +6,5 @@ package enum Release {
     /// ZooKeeper's servers show their build date.
     package static let day = CalendarDay(year: 2027, month: 1, day: 5)
     /// ``day`` in the form `2027-01-31`.
-    package static let date = "\(day.year)" + [day.month, day.day].map { ($0 < 10 ? "-0" : "-") + "\($0)" }.joined()
+    package static let date = String(CalendarDay.isoText(second: day.number * CalendarDay.seconds).prefix(10))
 }

@@ -127,5 +127,12 @@ struct ChecksumTests {
         arguments: [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foobar", "Zm9vYmFy")])
     func base64(plain: String, encoded: String) {
         #expect(Base64.encode(Array(plain.utf8)) == encoded)
+        #expect(Base64.decode(encoded) == Array(plain.utf8))
+        #expect(Base64.decode(encoded.filter { $0 != "=" }) == Array(plain.utf8))
     }
+
+    @Test(
+        "Base64 refuses whitespace, other alphabets, and padding in the wrong place or amount",
+        arguments: ["Z", "Z===", "Zg=", "Zg===", "Zg=A", "Zm9v=", "Zg==Zg==", "=", "====", "Zm 9v", "Zm9v\n", "Zm-_", "Zé"])
+    func invalidBase64(text: String) { #expect(Base64.decode(text) == nil) }
 }

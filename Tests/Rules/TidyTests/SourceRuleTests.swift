@@ -18,9 +18,9 @@ import Testing
         }
     }
 
-    @Test("The pure modules import only other pure modules")
+    @Test("The pure modules import only other pure modules and Foundation")
     func pureRingImports() throws {
-        let allowed = SourceTree.pureModules.joined(separator: "|")
+        let allowed = (SourceTree.pureModules + ["FoundationEssentials", "Foundation"]).joined(separator: "|")
         let impure = try SourcePattern(#"\bimport (?:[a-z]+ )?+(?!(\#(allowed))\b)\w"#)
         for file in SourceTree.pureModules.flatMap(tree.module) { #expect(file.lines(matching: impure) == []) }
     }
@@ -33,11 +33,13 @@ import Testing
         #expect(file.lines(matching: pattern, inComments: true).count == 2)
     }
 
-    @Test("The pure modules use no clock, task, lock, print or system randomness")
+    @Test("The pure modules use no clock, file, current time zone, task, lock, print or system randomness")
     func pureRingCalls() throws {
         let banned = try SourcePattern(
             #"ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|\bTask\s*[{(]|Task\.|\.random\(in: [^,\n]*\)$|"#
-                + #"DispatchQueue|\bMutex\b|\bprint\("#)
+                + #"DispatchQueue|\bMutex\b|\bprint\(|\bDate(\.init)?\(\)|\bDate\.now\b|: Date = \.now\b|SinceNow|"#
+                + #"FileManager|FileHandle|ProcessInfo|\b(Data|String)\(contentsOf|\.write\(to(File)?:|\bUUID\(\)|"#
+                + #"\b(TimeZone|Calendar|Locale)\.current\b|(timeZone|calendar|locale)(:| =) \.current\b|autoupdatingCurrent"#)
         for file in SourceTree.pureModules.flatMap(tree.module) {
             let found = file.lines(matching: banned)
             #expect(found.isEmpty, "\(found.joined(separator: "\n"))")

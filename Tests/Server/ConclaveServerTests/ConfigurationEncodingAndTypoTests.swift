@@ -16,9 +16,11 @@ struct ConfigurationEncodingAndTypoTests {
         try ServerConfiguration.parse(bytes: Array(bytes), file: "zoo.cfg")
     }
 
-    private func message(_ text: String) -> String? {
+    private func message(_ text: String) -> String? { message(Array(text.utf8)) }
+
+    private func message(_ bytes: [UInt8]) -> String? {
         do {
-            _ = try parse(text.utf8)
+            _ = try parse(bytes)
             return nil
         } catch { return (error as? ZooKeeperError)?.message }
     }
@@ -27,22 +29,40 @@ struct ConfigurationEncodingAndTypoTests {
         text.utf16.flatMap { swapped ? [UInt8($0 >> 8), UInt8($0 & 0xFF)] : [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
     }
 
-    @Test("A configuration file parses the same in every encoding and with every line ending")
+    @Test("A configuration file parses the same with or without a byte order mark, and with every line ending")
     func encodings() throws {
         for end in ["\n", "\r\n", "\r", "  \n \t\n", "\u{0C}\n"] {
             for last in ["", end] {
                 let text = lines.joined(separator: end) + last
-                let files = [
-                    Array(text.utf8), [0xEF, 0xBB, 0xBF] + text.utf8, utf16(text, swapped: false),
-                    utf16(text, swapped: true),
-                    utf16("\u{FEFF}" + text, swapped: false), utf16("\u{FEFF}" + text, swapped: true),
-                ]
-                for bytes in files {
+                for bytes in [Array(text.utf8), [0xEF, 0xBB, 0xBF] + text.utf8] {
                     let (configuration, warnings) = try parse(bytes)
                     #expect(configuration.dataDirectory == "/d" && configuration.clientPort == 2190)
                     #expect(configuration.tickTimeMilliseconds == 500 && warnings == [])
                 }
             }
+        }
+    }
+
+    @Test("A configuration file in UTF-16 is refused with a message that names the encoding")
+    func sixteenBits() throws {
+        for mark in ["", "\u{FEFF}"] {
+            for swapped in [false, true] {
+                let found = try #require(message(utf16(mark + lines.joined(separator: "\r\n"), swapped: swapped)))
+                #expect(found.hasPrefix("zoo.cfg:") && found.contains("UTF-16"))
+            }
+        }
+    }
+
+    @Test("A byte that is not UTF-8 does no harm in a comment, and is refused with its line in a key or value")
+    func strayByte() throws {
+        func file(_ line: String) -> [UInt8] {
+            "dataDir=/d\nclientPort=1\n\(line)\ninitLimit=1".utf8.map { $0 == UInt8(ascii: "?") ? 0xE9 : $0 }
+        }
+        for line in ["# caf?\ntickTime=500", "!?\ntickTime=500", "tickTime=500 # caf?"] {
+            #expect(try parse(file(line)).configuration.tickTimeMilliseconds == 500)
+        }
+        for line in ["caf?=1", "dataLogDir=/caf?", "dataLogDir=/l # caf?", "ssl.keyStore.password=secret #?"] {
+            #expect(message(file(line)) == "zoo.cfg:3: " + TextFile.refusal)
         }
     }
 
@@ -103,20 +123,19 @@ struct ConfigurationEncodingAndTypoTests {
         }
     }
 
-    @Test("A myid or zoo.cfg file in UTF-16 or with a byte order mark is read, and survives a reconfiguration")
+    @Test("A myid or zoo.cfg file with a byte order mark is read, and survives a reconfiguration")
     func number() throws {
         let directory = try TemporaryDirectory(prefix: "conclave-editor")
         defer { directory.remove() }
         let list = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
         let text = "dataDir=\(directory.path)\nclientPort=1\ninitLimit=1\nsyncLimit=1\n" + list
-        try Data(utf16("\u{FEFF}" + text, swapped: false)).write(to: URL(filePath: directory.path + "/zoo.cfg"))
-        for number in [Array("\u{FEFF}2\r\n".utf8), utf16("\u{FEFF}2\r\n", swapped: false), utf16("2", swapped: false)]
-        {
-            try Data(number).write(to: URL(filePath: directory.path + "/myid"))
-            let (configuration, _) = try ServerConfiguration.load(file: directory.path + "/zoo.cfg")
-            #expect(configuration.ensemble?.myID?.rawValue == 2)
-        }
-        // The list moves out of the main file, which is one byte a letter from then on.
+        try Data(("\u{FEFF}" + text).utf8).write(to: URL(filePath: directory.path + "/zoo.cfg"))
+        try Data(utf16("\u{FEFF}2\r\n", swapped: false)).write(to: URL(filePath: directory.path + "/myid"))
+        let refusal = #expect(throws: ZooKeeperError.self) { try ServerConfiguration.load(file: directory.path + "/zoo.cfg") }
+        #expect(refusal?.message.hasSuffix("/myid:1: " + TextFile.refusal) == true)
+        try Data("\u{FEFF}2\r\n".utf8).write(to: URL(filePath: directory.path + "/myid"))
+        #expect(try ServerConfiguration.load(file: directory.path + "/zoo.cfg").configuration.ensemble?.myID == 2)
+        // The list moves out of the main file.
         let files = ConfigurationFiles(main: directory.path + "/zoo.cfg")
         let changed = try #require(ServerConfiguration.load(file: files.main).configuration.ensemble?.configuration)
         try files.activate(changed, clients: .kept)

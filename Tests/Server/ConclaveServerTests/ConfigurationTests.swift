@@ -77,21 +77,11 @@ struct ConfigurationTests {
         #expect(message("\n\na=\\u1")?.hasPrefix("zoo.cfg:3: ") == true)
     }
 
-    @Test("A properties file is read as UTF-8 or UTF-16, and as ISO 8859-1 if it is neither")
+    @Test("A properties file is read as UTF-8, with or without a byte order mark")
     func encodings() throws {
         for text in ["dataDir=/d\u{e9}\n", "\u{FEFF}dataDir=/d\u{e9}\r\n"] {
-            for isLittleEndian in [true, false] {
-                let bytes = text.utf16.flatMap { unit in
-                    let pair = [UInt8(unit & 0xFF), UInt8(unit >> 8)]
-                    return isLittleEndian ? pair : pair.reversed()
-                }
-                #expect(try Properties(bytes: bytes) == Properties(text: "dataDir=/d\u{e9}"))
-                // A file that was cut in the middle of a character.
-                #expect(try Properties(bytes: bytes.dropLast()).entries[0].key == "dataDir")
-            }
+            #expect(try Properties(bytes: Array(text.utf8)).entries.map(\.value) == ["/d\u{e9}"])
         }
-        #expect(try Properties(bytes: Array("a=\u{e9}".utf8)).entries[0].value == "\u{e9}")
-        #expect(try Properties(bytes: Array("a=".utf8) + [0xE9]).entries[0].value == "\u{e9}")
         #expect(try Properties(text: "\u{FEFF}a=1").entries[0].key == "a")
         let parsed = try ServerConfiguration.parse(bytes: Array("dataDir=/d\nclientPort=1".utf8), file: "f")
         #expect(parsed.configuration.dataDirectory == "/d")

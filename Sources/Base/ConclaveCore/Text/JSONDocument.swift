@@ -83,7 +83,7 @@ package struct JSONDocument: Sendable {
     package func string(at index: Int) -> String { String(decoding: text[tokens[index].content], as: UTF8.self) }
 
     /// Returns a document as UTF-8 without a byte order mark. JSON begins with an ASCII character, so a zero among the
-    /// first two bytes reveals UTF-16.
+    /// first two bytes reveals UTF-16. Stored settings may be in UTF-16, because `JSONDecoder` reads it.
     private static func utf8(of document: [UInt8]) -> ArraySlice<UInt8>? {
         var text = document
         let isBigEndian = document.starts(with: [0xFE, 0xFF]) || document.first == 0

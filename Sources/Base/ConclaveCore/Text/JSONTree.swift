@@ -2,6 +2,9 @@
 ///
 /// Numbers keep their digits, so large integers and long decimals survive. Keys and strings are UTF-8 bytes, because
 /// `String` would treat different keys as equal if they are canonically equivalent.
+///
+/// `JSONDecoder` cannot replace this tree and its parser. It reads numbers only as `Decimal` or `Double`, reports
+/// neither a line and column nor a repeated key, and needs longer to build a tree than a whole decode takes here.
 package enum JSONTree: Hashable, Sendable {
     package typealias Members = [[UInt8]: JSONTree]
 

@@ -30,22 +30,11 @@ package struct CalendarTime: Comparable, Sendable, CustomStringConvertible {
     package static func < (left: Self, right: Self) -> Bool { left.seconds < right.seconds }
 
     /// The time formatted like `2026-11-21 04:03:19 UTC`.
-    package var description: String {
-        let fields = fields
-        return "\(fields[..<3].joined(separator: "-")) \(fields[3...].joined(separator: ":")) UTC"
-    }
+    package var description: String { CalendarDay.isoText(second: seconds, separator: " ") + " UTC" }
 
     var der: [UInt8] {
-        let text = Array((fields.joined() + "Z").utf8)
-        return fields[0] < "2050"
+        let text = Array((CalendarDay.isoText(second: seconds).filter(\.isNumber) + "Z").utf8)
+        return CalendarDay(second: seconds).date.year < 2050
             ? DER.make(DER.Tag.utcTime, Array(text[2...])) : DER.make(DER.Tag.generalizedTime, text)
-    }
-
-    /// The year, month, day, hour, minute and second, each padded to at least two digits.
-    private var fields: [String] {
-        let date = CalendarDay(second: seconds)
-        let time = seconds - date.number * CalendarDay.seconds
-        let numbers: [Int64] = [date.year, Int64(date.month), Int64(date.day), time / 3600, time / 60 % 60, time % 60]
-        return numbers.map { $0 < 10 ? "0\($0)" : "\($0)" }
     }
 }

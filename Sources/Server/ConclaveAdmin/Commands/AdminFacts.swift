@@ -12,9 +12,7 @@ struct AdminFacts {
 
     /// Converts an instant of the monotonic clock to a UTC date in Java's format.
     func date(of moment: Instant) -> String {
-        let second = (wall.milliseconds + moment.milliseconds(since: now)).dividedDown(by: 1_000)
-        let day = CalendarDay(second: second)
-        return day.javaText(secondOfDay: Int(second - day.number * CalendarDay.seconds), zone: "UTC")
+        CalendarDay.javaText(second: (wall.milliseconds + moment.milliseconds(since: now)).dividedDown(by: 1_000))
     }
 
     /// Returns the entries of `envi`. The keys are Apache ZooKeeper's, and the Java-specific ones have placeholder

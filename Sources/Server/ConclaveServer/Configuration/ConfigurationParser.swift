@@ -71,6 +71,10 @@ struct ConfigurationParser {
         }
         var setting = Setting(entry, key)
         if setting.reading == .file { setting = Setting(bare(entry), key) }
+        // A folder's trailing comment counts too, because it can be part of the name that Apache's server has used.
+        if TextFile.isDamaged((folders[entry.key] ?? setting.value).unicodeScalars) {
+            throw ZooKeeperError(.badConfiguration, message: "\(reader.place(entry.origin)): \(TextFile.refusal)")
+        }
         if key.ensemble != nil { return postponed.append(setting) }
         if let special = try reader.apply(key.effect, of: setting, to: &configuration) { try apply(special, setting) }
     }

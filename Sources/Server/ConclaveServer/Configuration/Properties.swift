@@ -8,8 +8,7 @@
 /// escaped\ key = tab \t, newline \n, character \u00e9, anything else \x is x
 /// ```
 ///
-/// Keys and values are trimmed, as in Apache's server. A file is read as UTF-8 or UTF-16. If it is neither, it is read
-/// as ISO 8859-1, which is what Java always assumes.
+/// Keys and values are trimmed, as in Apache's server. A file is read as UTF-8 (``TextFile``).
 package struct Properties: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         package let key: String
@@ -27,42 +26,12 @@ package struct Properties: Equatable, Sendable {
 
     package private(set) var entries: [Entry] = []
 
-    package init(bytes: [UInt8]) throws(SyntaxError) { try self.init(text: Self.text(of: bytes)) }
+    package init(bytes: [UInt8]) throws(SyntaxError) { try self.init(text: TextFile.text(of: bytes)) }
 
     func without(keys isDropped: (String) -> Bool) -> Properties {
         var rest = self
         rest.entries.removeAll { isDropped($0.key) }
         return rest
-    }
-
-    /// Decodes a text file in UTF-8, UTF-16 or ISO 8859-1, and removes any byte order mark.
-    static func text(of bytes: [UInt8]) -> String {
-        let bytes = singleBytes(bytes)
-        let text =
-            String(validating: bytes, as: UTF8.self)
-            ?? String(String.UnicodeScalarView(bytes.lazy.map { Unicode.Scalar($0) }))
-        return text.unicodeScalars.first == "\u{FEFF}" ? String(text.unicodeScalars.dropFirst()) : text
-    }
-
-    /// Converts UTF-16 to UTF-8, and returns other encodings unchanged.
-    ///
-    /// UTF-16 without a byte order mark is recognised by its zero bytes. They make up half of a Latin text and do not
-    /// occur in the other encodings.
-    static func singleBytes(_ bytes: [UInt8]) -> [UInt8] {
-        let isLittleEndian: Bool
-        if bytes.starts(with: [0xFF, 0xFE]) {
-            isLittleEndian = true
-        } else if bytes.starts(with: [0xFE, 0xFF]) {
-            isLittleEndian = false
-        } else {
-            guard let zero = bytes.firstIndex(of: 0) else { return bytes }
-            isLittleEndian = zero % 2 == 1
-        }
-        let units = stride(from: 0, to: bytes.count - 1, by: 2).map { index in
-            let (first, second) = (UInt16(bytes[index]), UInt16(bytes[index + 1]))
-            return isLittleEndian ? second << 8 | first : first << 8 | second
-        }
-        return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 
     package init(text: String) throws(SyntaxError) {
@@ -130,6 +99,11 @@ package struct Properties: Equatable, Sendable {
 
     private static func split(_ line: LogicalLine) throws(SyntaxError) -> Entry {
         let scalars = line.scalars
+        // Only the parser knows whether a key's value can have a trailing comment, so it checks the rest.
+        let comment = scalars.indices.dropFirst().first { scalars[$0] == "#" && isBlank(scalars[$0 - 1]) }
+        guard !TextFile.isDamaged(scalars[..<(comment ?? scalars.count)]) else {
+            throw SyntaxError(line: line.number, message: TextFile.refusal)
+        }
         var end = 0
         while end < scalars.count, !isBlank(scalars[end]), scalars[end] != "=", scalars[end] != ":" {
             end += scalars[end] == "\\" ? 2 : 1

@@ -42,9 +42,12 @@ extension ServerConfiguration {
     /// Reads the id from `myid`, or returns `nil` if the file does not exist. Blocks on file I/O.
     func storedID() throws(ZooKeeperError) -> ServerID? {
         guard let bytes = try Self.read(idPath) else { return nil }
-        let lines = Properties.text(of: bytes)
+        let lines = TextFile.text(of: bytes)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         let line = String(lines[0].filter { !$0.isWhitespace })
+        guard !TextFile.isDamaged(line.unicodeScalars) else {
+            throw ZooKeeperError(.badConfiguration, message: "\(idPath):1: \(TextFile.refusal)")
+        }
         guard let number = Int64(line) else {
             throw ZooKeeperError(
                 .badConfiguration, message: "\(idPath): must hold a whole number, found \"\(line.prefix(40))\"")

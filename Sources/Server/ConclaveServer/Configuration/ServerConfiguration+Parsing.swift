@@ -22,9 +22,8 @@ extension ServerConfiguration {
         return try parser.finish()
     }
 
-    /// Reads a configuration file from its bytes: UTF-8, UTF-16, or ISO 8859-1 where they are neither. See
-    /// ``parse(text:file:)``.
-    public static func parse(
+    /// Reads a configuration file from its bytes, which are UTF-8. See ``parse(text:file:)``.
+    package static func parse(
         bytes: [UInt8], file: String
     ) throws(ZooKeeperError) -> (configuration: ServerConfiguration, warnings: [String]) {
         var parser = ConfigurationParser(file: file)

@@ -3,7 +3,7 @@ import ConclaveCore
 
 /// Rewrites the main configuration file after a reconfiguration, which moves the server list to a separate file.
 ///
-/// All other lines keep their comments, order and spelling. A UTF-16 file is converted to UTF-8.
+/// All other lines keep their comments, order and spelling.
 struct StaticFile {
     /// What the rewrite does with `clientPort` and `clientPortAddress`.
     enum ClientLines {
@@ -18,8 +18,8 @@ struct StaticFile {
     private let properties: Properties
 
     init(_ bytes: [UInt8]) throws(Properties.SyntaxError) {
-        self.bytes = Properties.singleBytes(bytes)
-        properties = try Properties(bytes: self.bytes)
+        self.bytes = bytes
+        properties = try Properties(bytes: bytes)
     }
 
     /// Whether this file contains the server list.
@@ -64,7 +64,7 @@ struct StaticFile {
     }
 
     /// Splits the bytes into lines, keeping the line endings. The line numbers match those of the decoded text, because
-    /// in UTF-8 and ISO 8859-1 no other character contains a CR or LF byte.
+    /// decoding keeps every CR and LF byte, even beside invalid bytes.
     private func naturalLines() -> [ArraySlice<UInt8>] {
         var lines: [ArraySlice<UInt8>] = []
         var start = 0

@@ -77,13 +77,11 @@ struct Passwords: Sendable {
         return standard.merging(ProcessEnvironment.all) { $1 }.merging(settings.javaProperties) { $1 }
     }
 
-    private mutating func read<Content>(_ path: String, _ parse: (String) throws -> Content) throws -> Content {
+    private func read<Content>(_ path: String, _ parse: (String) throws -> Content) throws -> Content {
         let bytes = try StoreFile.read(path)
-        let text = Properties.text(of: bytes)
-        if String(validating: Properties.singleBytes(bytes), as: UTF8.self) == nil {
-            warnings.append("\(path) is not UTF-8, and is read as ISO 8859-1")
-        }
-        do { return try parse(text) } catch { throw SecurityError("\(path): \(error)") }
+        // In UTF-16, even the marks of comments are misread.
+        guard !bytes.contains(0) else { throw SecurityError("\(path): \(TextFile.refusal)") }
+        do { return try parse(TextFile.text(of: bytes)) } catch { throw SecurityError("\(path): \(error)") }
     }
 }
 

@@ -1,7 +1,6 @@
 import ConclaveCore
 
-/// A description of the sender's transaction history, appended to each vote. Apache ZooKeeper and early builds of
-/// 0.1.0 ignore it.
+/// A description of the sender's transaction history, appended to each vote. Apache ZooKeeper ignores it.
 ///
 /// ```
 /// long id, 0 for none | boolean hadOneVoter | long epoch, -1 for none | long zxid
@@ -11,7 +10,7 @@ import ConclaveCore
 /// | origin, 0 for none | long proven zxid, only from a damaged server
 /// ```
 ///
-/// The last three lines are optional, and releases that do not know them ignore them.
+/// The last three lines are optional.
 package struct HistorySummary: Equatable, Sendable {
     /// The last epoch and zxid of a history. Values are ordered as in an election, so the more up-to-date history is
     /// greater.
@@ -59,8 +58,7 @@ package struct HistorySummary: Equatable, Sendable {
             guard let second = time.map({ $0.milliseconds / 1_000 }), (0..<1 << 37).contains(second) else {
                 return "last zxid \(zxid)"
             }
-            let date = CalendarDay(second: second).javaText(secondOfDay: Int(second % CalendarDay.seconds), zone: "UTC")
-            return "last zxid \(zxid) at \(date)"
+            return "last zxid \(zxid) at \(CalendarDay.javaText(second: second))"
         }
     }
 

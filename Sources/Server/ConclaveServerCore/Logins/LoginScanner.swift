@@ -31,12 +31,18 @@ struct LoginScanner {
         try skipBlanksAndComments()
         guard let first = rest.first else { return nil }
         if "{};=".unicodeScalars.contains(first) { return .mark(rest.removeFirst()) }
-        if first == "\"" { return .word(try quoted()) }
+        if first == "\"" { return try word(quoted()) }
         guard first != "#" else { throw error("comments begin with //, not with #") }
         guard Self.isPlain(first) else { throw error("a value with such characters needs quotes") }
-        let word = rest.prefix { Self.isPlain($0) || "0"..."9" ~= $0 }
-        rest.removeFirst(word.count)
-        return .word(String(String.UnicodeScalarView(word)))
+        let plain = rest.prefix { Self.isPlain($0) || "0"..."9" ~= $0 }
+        rest.removeFirst(plain.count)
+        return try word(String(String.UnicodeScalarView(plain)))
+    }
+
+    private func word(_ text: String) throws(SecurityError) -> Token {
+        // A zero is no sign of damage here, because an escape can stand for it.
+        guard !TextFile.isDamaged(text.unicodeScalars.filter { $0 != "\0" }) else { throw error(TextFile.refusal) }
+        return .word(text)
     }
 
     private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {

@@ -21,6 +21,7 @@ package struct UserList: Sendable {
         for (index, whole) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let (line, place) = (whole.drop(while: \.isWhitespace), "line \(index + 1)")
             if line.isEmpty || line.first == "#" { continue }
+            guard !TextFile.isDamaged(line.unicodeScalars) else { throw SecurityError("\(place): \(TextFile.refusal)") }
             let parts = line.dropFirst(line.first == "+" ? 1 : 0).split(separator: ":", maxSplits: 1)
             guard parts.count == 2 else { throw SecurityError("\(place): must look like NAME:PASSWORD") }
             if [parts[0].last, parts[1].first, parts[1].last].contains(where: { $0?.isWhitespace == true }) {

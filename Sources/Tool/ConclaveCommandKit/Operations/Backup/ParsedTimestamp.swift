@@ -44,10 +44,10 @@ struct ParsedTimestamp {
             guard (1...12).contains(time / Self.hour) else { return nil }
             time = time % (12 * Self.hour) + (isAfternoon ? 12 * Self.hour : 0)
         }
-        let tomorrow = CalendarDay(second: now.milliseconds / 1_000 + CalendarDay.seconds)
+        let tomorrow = CalendarDay(second: now.milliseconds / 1_000 + CalendarDay.seconds).date
         let year = year ?? tomorrow.year - ((month, day) > (Int64(tomorrow.month), Int64(tomorrow.day)) ? 1 : 0)
         let date = CalendarDay(year: year, month: Int(month), day: Int(day))
-        guard date.day == day, date.month == month, weekday ?? date.weekday == date.weekday else { return nil }
+        guard date.date == (year, Int(month), Int(day)), weekday ?? date.weekday == date.weekday else { return nil }
         return date.number * 24 * Self.hour + time
     }
 

@@ -1,22 +1,12 @@
 import ConclaveArguments
 
-/// Splits input into lines that end in LF or CRLF. It accepts UTF-8 with or without a byte order mark, and UTF-16 with
-/// a byte order mark. Lines are returned as ``ByteText``, so other encodings pass through unchanged.
+/// Splits input into lines that end in LF or CRLF, and removes UTF-8's byte order mark. Lines are returned as
+/// ``ByteText``, so bytes that are not UTF-8 pass through unchanged.
 package struct LineSplitter: Sendable {
-    private enum Encoding {
-        case bytes
-        case utf16(isBigEndian: Bool)
-
-        var width: Int { if case .bytes = self { 1 } else { 2 } }
-    }
-
-    /// The input's encoding, or `nil` until enough bytes have arrived to detect it.
-    private var encoding: Encoding?
     private var pending: [UInt8] = []
-    /// The number of bytes at the start of `pending` that are known to contain no newline.
-    private var searched = 0
-    /// Becomes `false` if input with a UTF-16 byte order mark contains a line that is not valid UTF-16.
-    package private(set) var isSound = true
+    private var isFirstLine = true
+    /// Whether the first line began with UTF-16's byte order mark, in which case the lines are cut in wrong places.
+    package private(set) var isUTF16 = false
 
     package init() {}
 
@@ -26,49 +16,21 @@ package struct LineSplitter: Sendable {
     /// Appends a chunk and returns the lines that it completes. Pass `nil` at the end of the input to get an
     /// unterminated last line.
     package mutating func take(_ piece: [UInt8]?) -> [String] {
-        pending += piece ?? []
-        if encoding == nil, piece != nil, pending.count < 2, pending.first ?? 0xFF >= 0xFE { return [] }
-        let encoding = encoding ?? Self.encoding(of: pending)
-        self.encoding = encoding
-        var (lines, start) = ([String](), 0)
-        while searched + encoding.width <= pending.count {
-            if unit(at: searched, encoding) == 0x0A {
-                lines.append(line(start..<searched, encoding))
-                start = searched + encoding.width
-            }
-            searched += encoding.width
+        guard let piece else { return pending.isEmpty ? [] : [takeLine()] }
+        var lines: [String] = []
+        for (index, part) in piece.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated() {
+            if index > 0 { lines.append(takeLine()) }
+            pending += part
         }
-        if piece == nil, start < pending.count {
-            lines.append(line(start..<pending.count, encoding))
-            (start, searched) = (pending.count, pending.count)
-        }
-        pending.removeFirst(start)
-        searched -= start
         return lines
     }
 
-    private static func encoding(of head: [UInt8]) -> Encoding {
-        if head.starts(with: [0xFF, 0xFE]) { return .utf16(isBigEndian: false) }
-        return head.starts(with: [0xFE, 0xFF]) ? .utf16(isBigEndian: true) : .bytes
-    }
-
-    private func unit(at index: Int, _ encoding: Encoding) -> UInt16 {
-        guard case .utf16(let isBigEndian) = encoding else { return UInt16(pending[index]) }
-        let unit = UInt16(pending[index]) << 8 | UInt16(pending[index + 1])
-        return isBigEndian ? unit : unit.byteSwapped
-    }
-
-    private mutating func line(_ range: Range<Int>, _ encoding: Encoding) -> String {
-        var bytes = pending[range]
-        if case .utf16 = encoding {
-            let units = stride(from: range.lowerBound, to: range.upperBound - 1, by: 2).map { unit(at: $0, encoding) }
-            let text = String(validating: units, as: UTF16.self)
-            // Reject zero code units too. They indicate UTF-32, whose byte order mark starts with the same bytes.
-            if text == nil || !range.count.isMultiple(of: 2) || units.contains(0) { isSound = false }
-            bytes = ArraySlice((text ?? "").utf8)
-        }
+    private mutating func takeLine() -> String {
+        defer { pending.removeAll(keepingCapacity: true) }
+        if isFirstLine { isUTF16 = pending.starts(with: [0xFF, 0xFE]) || pending.starts(with: [0xFE, 0xFF]) }
+        isFirstLine = false
         // Strip a byte order mark from every line, because the input may be several concatenated files.
-        if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { bytes.removeFirst(3) }
+        var bytes = pending.dropFirst(pending.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
         while bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
         return ByteText.text(bytes)
     }

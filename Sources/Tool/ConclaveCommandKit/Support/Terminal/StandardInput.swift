@@ -61,9 +61,7 @@ enum StandardInput {
 
     private static func lines(of piece: [UInt8]?, _ splitter: inout LineSplitter) throws(ToolFailure) -> [String] {
         let lines = splitter.take(piece)
-        guard splitter.isSound else {
-            throw failure("it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8")
-        }
+        guard !splitter.isUTF16 else { throw failure("it is UTF-16; save it as UTF-8") }
         guard splitter.pendingCount <= ToolLimits.input.value else { throw tooLong("a line") }
         return lines
     }

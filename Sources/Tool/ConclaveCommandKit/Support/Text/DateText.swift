@@ -5,60 +5,52 @@ import ConclaveLibC
 package enum DateText {
     /// As Java prints dates: `Sat Nov 21 04:03:19 UTC 2026`.
     package static func java(_ milliseconds: Int64) -> String {
-        let time = local(milliseconds)
         var zone = [CChar](repeating: 0, count: 64)
-        var fields = time
+        var fields = local(milliseconds)
         // The result is ignored: if the zone's name does not fit, the zeroed buffer gives an empty name.
         strftime(&zone, zone.count, "%Z", &fields)
-        let day = CalendarDay(year: Int64(time.tm_year) + 1900, month: Int(time.tm_mon) + 1, day: Int(time.tm_mday))
         let name = String(decoding: zone.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        return day.javaText(secondOfDay: Int((time.tm_hour * 60 + time.tm_min) * 60 + time.tm_sec), zone: name)
+        return CalendarDay.javaText(second: second(milliseconds) + Int64(fields.tm_gmtoff), zone: name)
     }
 
     /// Formats local time with milliseconds: `2026-11-21 04:03:19.042`.
     package static func precise(_ milliseconds: Int64) -> String {
-        let time = local(milliseconds)
-        let date = "\(Int(time.tm_year) + 1900)-\(two(time.tm_mon + 1))-\(two(time.tm_mday))"
-        let fraction = String(1000 + remainder(milliseconds)).dropFirst()
-        return "\(date) \(clock(time)).\(fraction)"
+        let shown = second(milliseconds) + Int64(local(milliseconds).tm_gmtoff)
+        return CalendarDay.isoText(second: shown, separator: " ") + fraction(milliseconds)
     }
 
     /// Formats local time with milliseconds and the UTC offset, at a fixed width: `2026-11-21T04:03:19.042+01:00`.
     static func zoned(_ milliseconds: Int64) -> String {
-        let whole = iso(milliseconds - remainder(milliseconds), offsetSeconds: Int64(local(milliseconds).tm_gmtoff))
-            .text
-        return "\(whole.dropLast(6)).\(String(1_000 + remainder(milliseconds)).dropFirst())\(whole.suffix(6))"
+        let offsetSeconds = Int64(local(milliseconds).tm_gmtoff)
+        return CalendarDay.isoText(second: second(milliseconds) + offsetSeconds) + fraction(milliseconds) + offset(offsetSeconds)
     }
 
     /// Returns the RFC 3339 text (`2026-11-21T04:03:19+01:00`) and the weekday (`Sat`) in a zone that is
     /// `offsetSeconds` ahead of UTC.
     static func iso(_ milliseconds: Int64, offsetSeconds: Int64) -> (text: String, weekday: String) {
-        let second = (milliseconds - remainder(milliseconds)) / 1_000 + offsetSeconds
-        let day = CalendarDay(second: second)
-        let time = Int32(second - day.number * CalendarDay.seconds)
-        let fraction = remainder(milliseconds) == 0 ? "" : "." + String(1_000 + remainder(milliseconds)).dropFirst()
-        let minutes = Int32(abs(offsetSeconds) / 60)
-        let date = "\(day.year)-\(two(Int32(day.month)))-\(two(Int32(day.day)))"
-        let clock = "\(two(time / 3_600)):\(two(time / 60 % 60)):\(two(time % 60))\(fraction)"
-        let offset = "\(offsetSeconds < 0 ? "-" : "+")\(two(minutes / 60)):\(two(minutes % 60))"
-        return ("\(date)T\(clock)\(offset)", String(day.weekdayName))
+        let shown = second(milliseconds) + offsetSeconds
+        let time = CalendarDay.isoText(second: shown) + (milliseconds % 1_000 == 0 ? "" : fraction(milliseconds))
+        return (time + offset(offsetSeconds), String(CalendarDay(second: shown).weekdayName))
     }
 
     private static func local(_ milliseconds: Int64) -> tm {
-        var seconds = time_t((milliseconds - remainder(milliseconds)) / 1000)
+        var seconds = time_t(second(milliseconds))
         var fields = tm()
         // localtime_r fails only for years that do not fit; the fields then stay zero.
         localtime_r(&seconds, &fields)
         return fields
     }
 
-    /// The milliseconds within the second, from 0 to 999, even for times before 1970.
-    private static func remainder(_ milliseconds: Int64) -> Int64 {
-        let remainder = milliseconds % 1000
-        return remainder < 0 ? remainder + 1000 : remainder
+    private static func second(_ milliseconds: Int64) -> Int64 { milliseconds.dividedDown(by: 1_000) }
+
+    /// The milliseconds within the second, from `.000` to `.999`, even for times before 1970.
+    private static func fraction(_ milliseconds: Int64) -> String {
+        "." + String(2_000 + milliseconds % 1_000).dropFirst()
     }
 
-    private static func clock(_ time: tm) -> String { "\(two(time.tm_hour)):\(two(time.tm_min)):\(two(time.tm_sec))" }
-
-    private static func two(_ number: Int32) -> String { number < 10 ? "0\(number)" : "\(number)" }
+    /// An offset from UTC, such as `+01:00`.
+    private static func offset(_ seconds: Int64) -> String {
+        let minutes = abs(seconds) / 60
+        return "\(seconds < 0 ? "-" : "+")\(String(100 + minutes / 60).dropFirst()):\(String(100 + minutes % 60).dropFirst())"
+    }
 }

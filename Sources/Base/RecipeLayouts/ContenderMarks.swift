@@ -16,7 +16,7 @@ package enum ContenderMarks {
     private static let markedNamePrefix = "_c_" + String(idPrefix, radix: 16)
 
     /// Returns whether a node's name carries ``idPrefix``, which shows that Conclave created the node. A node without
-    /// the prefix comes from Curator or from an earlier release.
+    /// the prefix comes from Curator.
     package static func hasMarkedID(_ name: some Sequence<UInt8>) -> Bool { name.starts(with: markedNamePrefix.utf8) }
 
     /// The name of the single node of a first-come lock, which has no queue and therefore no sequence number.

@@ -540,7 +540,7 @@ package struct SessionMachine: Sendable {
     private mutating func establish(_ response: ConnectResponse, sentAt: Instant, now: Instant) {
         let (readOnly, askedTimeout) = (response.readOnly ?? false, timeoutMilliseconds)
         identity = SessionIdentity(session: response.session, password: response.password)
-        // Keep the shortest timeout. Apache ZooKeeper and earlier Conclave releases renegotiate it on each connection,
+        // Keep the shortest timeout. Apache ZooKeeper renegotiates it on each connection,
         // but their next leader reverts to the session's original timeout.
         keepAlive.timeoutMilliseconds =
             isTimeoutSettled ? min(timeoutMilliseconds, response.timeoutMilliseconds) : response.timeoutMilliseconds

@@ -95,7 +95,7 @@ struct KeyStore {
         guard store.bags.marked.isEmpty else { return }
         if entries.isEmpty {
             // Java trusts nothing in a file without keys or marked certificates. Such a file can only be meant as a
-            // trust store, and earlier releases trust all of its certificates.
+            // trust store, so all of its certificates are trusted.
             trusted = all
             remark = "no certificate in \(file.path) is marked as trusted: Conclave trusts all, Java none; \(advice)"
         } else if all.count > trusted.count {

@@ -346,11 +346,9 @@ package struct ServerMachine: Sendable {
 
     /// Keeps alive the sessions that a learner reports as active. A follower passes an observer's report on at once,
     /// because the observer has already delayed it.
-    /// - Parameter coveringMilliseconds: for how long the learner may answer these sessions without another report.
-    mutating func touched(_ touches: [SessionTouch], coveringMilliseconds: Int64 = 0, at moment: Moment) {
+    mutating func touched(_ touches: [SessionTouch], at moment: Moment) {
         advance(to: moment)
-        let lastRequest = now.advanced(byMilliseconds: coveringMilliseconds)
-        for heard in touches where !sessions.touch(heard.session, now: lastRequest) {
+        for heard in touches where !sessions.touch(heard.session, now: now) {
             forwarder.touch(heard.session, timeoutMilliseconds: heard.timeoutMilliseconds, reportingBy: now)
         }
     }

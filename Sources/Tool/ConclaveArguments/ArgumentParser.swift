@@ -5,14 +5,8 @@ import ConclaveCore
 /// Options are written `--name value`, `--name=value`, `-n value` or `-n=value`; switches take no value.
 package struct ArgumentParser: Sendable {
     private let command: CommandSpecification
-    private let isProgram: @Sendable ([UInt8]) -> Bool
 
-    /// - Parameter isProgram: tells whether a word names a program. The parser uses it to notice that an argument is
-    ///   missing before `--`.
-    package init(_ command: CommandSpecification, isProgram: @escaping @Sendable ([UInt8]) -> Bool = { _ in false }) {
-        self.command = command
-        self.isProgram = isProgram
-    }
+    package init(_ command: CommandSpecification) { self.command = command }
 
     /// Parses and validates a command line whose words are encoded as ``ByteText``.
     package func parse(_ words: [String]) throws(UsageError) -> Arguments {
@@ -64,11 +58,7 @@ package struct ArgumentParser: Sendable {
     ) throws(UsageError) {
         let own = arguments.positional.count - 1
         if let action, let needed = action.argumentsBeforeCommand {
-            // Existing scripts may put all arguments after `--`, so accept that. But if the first word there names a
-            // program, the user has left out an argument.
-            if own < needed, let first = words.first, isProgram(ByteText.bytes(first)) {
-                throw UsageError("too few arguments before --; expected: \(action.call)")
-            }
+            guard own >= needed else { throw UsageError("too few arguments before --; expected: \(action.call)") }
             arguments.append(words)
         } else if action.map({ $0.runsCommand && $0.arguments.contains(own) }) ?? (command.form == .runsCommand) {
             arguments.command = words.map(ByteText.readable)

@@ -3,7 +3,7 @@ import ConclaveSession
 import ConclaveWire
 import Testing
 
-/// Servers of Apache and of earlier releases negotiate the timeout anew when a client comes back.
+/// Apache's servers negotiate the timeout anew when a client comes back.
 struct ChangedTimeoutTests {
     @Test(
         "The hold window, pings and reconnections use the shortest session timeout that any server has granted",

@@ -210,7 +210,7 @@ struct ResumeAfterLoginTests {
     }
 
     @Test(
-        "A connect response before the login restarts the timeout under Apache's and older leaders and relays too",
+        "A connect response before the login restarts the timeout under Apache's leaders and relays too",
         arguments: [RevalidationLevel.plain, .confirmed, .beforeLogin], [false, true])
     func earlierLeader(level: RevalidationLevel, isRelayed: Bool) throws {
         var pair = LeaderAndLearner {

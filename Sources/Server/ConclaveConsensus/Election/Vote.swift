@@ -37,7 +37,7 @@ struct Ballot: Equatable, Sendable {
     var vote: Vote
     var round: Int64
     var state: PeerState
-    /// The version of the message format; 0 for old releases whose votes carry no configuration.
+    /// The version of the message format; 0 for old Apache servers, whose votes carry no configuration.
     var version: Int32
 
     init(vote: Vote, round: Int64, state: PeerState, version: Int32) {

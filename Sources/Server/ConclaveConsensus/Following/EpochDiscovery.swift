@@ -36,7 +36,7 @@ struct EpochDiscovery: Sendable {
     /// Builds ACKEPOCH. Only a new promise from a server with intact data counts towards the leader's quorum.
     func acknowledgement(lastZxid: Zxid, claim: HistoryClaim?, hasForgotten: Bool) -> QuorumPacket {
         var ack = AckEpoch(currentEpoch: epoch > acceptedEpoch && !hasForgotten ? currentEpoch : nil)
-        if leaderKnowsIDs { (ack.history, ack.reportsEveryRequest, ack.moves) = (claim, true, moves) }
+        if leaderKnowsIDs { (ack.history, ack.moves) = (claim, moves) }
         // Reporting no zxid makes the leader send a snapshot. The real zxid was reported and counted on the previous
         // connection.
         return QuorumPacket(.ackEpoch, zxid: wantsSnapshot ? QuorumPacket.noZxid : lastZxid, data: ack.data)

@@ -44,15 +44,13 @@ struct ConnectedLearner: Sendable {
     private var since: Instant
     /// Whether the learner is an observer, which receives commits but does not vote.
     private(set) var isObserver = false
-    /// `false` for old releases without the epoch handshake, which get no LEADERINFO and send no ACKEPOCH.
+    /// `false` for old versions of Apache ZooKeeper without the epoch handshake, which get no LEADERINFO and send no ACKEPOCH.
     private(set) var knowsEpochs = true
     /// Whether the learner supports cluster ids, which it shows by reporting its id or the lack of one.
     var knowsIDs = false
     /// Whether the learner is known to sync its history before it stores the epoch. Apache's servers do so only from
     /// 3.8.5 and 3.9.2 on, and do not tell their version.
     var storesHistoryBeforeEpoch = false
-    /// Whether the learner is of an earlier release of Conclave; see ``AckEpoch/reportsEveryRequest``.
-    var reportsOncePerTick = false
     /// See ``AckEpoch/moves``.
     var moves: MoveCount?
     /// The newest transaction in the learner's log when it connected.

@@ -161,11 +161,6 @@ package struct LeaderMachine: Sendable {
     /// A status report for each learner that has identified itself.
     package var learnerReports: [LearnerReport] { learners.reports(epochStart: epochStart) }
 
-    /// Returns the learner on `link` if its release may leave a session's requests unreported for the rest of a tick.
-    package func learnerReportingOncePerTick(on link: LinkID) -> ServerID? {
-        learners.slot(of: link).flatMap { learners[$0].reportsOncePerTick ? learners[$0].serverID : nil }
-    }
-
     // MARK: Connections
 
     package mutating func learnerConnected(_ link: LinkID, now: Instant) {
@@ -352,8 +347,6 @@ package struct LeaderMachine: Sendable {
         }
         (learners[slot].lastZxid, learners[slot].moves) = (lastZxid, isRelay ? nil : ack.moves)
         learners[slot].storesHistoryBeforeEpoch = ack.history != nil
-        learners[slot].reportsOncePerTick =
-            naming != nil && !ack.reportsEveryRequest && (ack.history != nil || learners[slot].leaseMilliseconds != nil)
         learners[slot].enter(.epochAcknowledged, now: now)
         if isOpen {
             considerEpochAcks(now: now)

@@ -16,7 +16,7 @@ struct MoveLedger: Sendable {
 
     init(own: MoveCount) { (self.own, inherited) = (own, own) }
 
-    /// - Parameter known: the count in the voter's ACKEPOCH; `nil` from Apache's servers and earlier releases.
+    /// - Parameter known: the count in the voter's ACKEPOCH; `nil` from Apache's servers.
     mutating func promised(knowing known: MoveCount?) { inherited = max(inherited, known ?? .unknown) }
 
     mutating func moved() { count += 1 }

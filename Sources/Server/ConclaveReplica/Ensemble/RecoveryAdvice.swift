@@ -94,9 +94,7 @@ struct RecoveryAdvice {
     }
 
     private func recovery(from newest: Voter?) -> Remedy {
-        // A damaged server of version 0.1.0 reports neither a zxid nor what its files prove.
-        let silent = peers.first { $0.summary.id != nil && $0.summary.zxid < .zero && $0.summary.proven == nil }
-        if let undescribed = undescribed ?? silent?.server { return .compareCopies(with: undescribed) }
+        if let undescribed { return .compareCopies(with: undescribed) }
         guard let newest else { return .restoreOrBeginEmpty }
         return .recover(on: newest.server == own.server ? nil : newest.server, keeping: newest.summary.lastText)
     }

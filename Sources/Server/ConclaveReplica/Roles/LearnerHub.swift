@@ -51,11 +51,7 @@ struct LearnerHub: Sendable {
             let bytes = member.server.tree.snapshotBytes
             member.storage.readHistory(
                 .init(link: link, after: after, through: through, isFirst: isFirst, treeBytes: bytes))
-        case .touched(let link, let touches):
-            let tick = machine.learnerReportingOncePerTick(on: link).map {
-                member.elector.monitor.settings(of: $0)?.tickMilliseconds ?? member.options.tickMilliseconds
-            }
-            member.server.touched(touches, coveringMilliseconds: tick ?? 0, at: member.moment)
+        case .touched(_, let touches): member.server.touched(touches, at: member.moment)
         case .log(let event): member.actions.append(.log(event))
         case .saveAcceptedEpoch, .saveCurrentEpoch, .saveClaim, .adopt, .activate, .commit, .forwarded, .revalidate,
             .synchronised, .standAside, .stepDown:

@@ -2,12 +2,12 @@ import ConclaveServerCore
 
 /// How a server restarts a session's timeout for a client that has yet to log in; see ``PendingLogin``.
 ///
-/// The way depends on what the leader understands, which varies during a migration or a rolling upgrade. In every way,
+/// The way depends on what the leader understands, which varies during a migration. In every way,
 /// the timeout has restarted before the client gets its connect response.
 enum ExtensionBeforeLogin: Sendable {
     /// The server that expires the session extends it without moving it, and only for a bounded time.
     case bounded
-    /// The leader is Apache's or of an earlier release. It extends the session without moving it, but applies no bound.
+    /// The leader is Apache's. It extends the session without moving it, but applies no bound.
     case byTouchAndSync
     /// The session moves to the new connection at once, as on Apache's servers. A touch would prove nothing here,
     /// because a relay passes it on only after the sync.

@@ -386,8 +386,8 @@ struct SessionTracker: Sendable {
     /// A delayed ping can arrive after its client has moved. It must not move the session back, because it may be
     /// followed by writes that the client has already concluded were lost.
     ///
-    /// - Parameter told: the timeout that the server at `place` tells the client. Apache's learners and those of
-    ///   earlier releases renegotiate it on a reconnect. While this server leads, it honours the longest timeout that
+    /// - Parameter told: the timeout that the server at `place` tells the client. Apache's learners
+    ///   renegotiate it on a reconnect. While this server leads, it honours the longest timeout that
     ///   the client may rely on.
     /// - Returns: whether the session's timeout has restarted. If so, the session now belongs to `place`, unless the
     ///   client has yet to log in.

@@ -19,7 +19,7 @@ package struct ElectionNotification: Equatable, Sendable {
     package var round: Int64
     /// The epoch of the proposed leader's history.
     package var peerEpoch: Int64
-    /// The message format version. Version 2 includes the configuration, and older servers send 0 or 1.
+    /// The message format version. Version 2 includes the configuration, and old Apache servers send 0 or 1.
     package var version: Int32 = ElectionNotification.currentVersion
     /// The text of the sender's configuration; empty if the message carried none.
     package var configuration: [UInt8]

@@ -7,7 +7,7 @@ import ConclaveCore
 /// long serverid | int protocolVersion | long configVersion | int leaseMilliseconds
 /// ```
 ///
-/// Old releases omit the two versions, or the entire payload. Only Conclave's learners send the lease, which Apache's
+/// Old versions of Apache ZooKeeper omit the two versions, or the entire payload. Only Conclave's learners send the lease, which Apache's
 /// leaders ignore.
 package struct LearnerInfo: Equatable, Sendable {
     /// The protocol version since Apache ZooKeeper 3.4, in which a new epoch is acknowledged in a separate step.
@@ -66,7 +66,6 @@ package struct LearnerInfo: Equatable, Sendable {
 /// Only Conclave's leaders send the fields after the version, and Apache's learners ignore them.
 package struct LeaderInfo: Equatable, Sendable {
     package var protocolVersion: Int32
-    /// Earlier releases read this byte as a boolean, and so take every higher level for `confirmed`.
     package var revalidation: RevalidationLevel
     /// The longest interval between two PINGs from this leader, or 0 if it makes no such promise.
     package var beatMilliseconds: Int32
@@ -110,12 +109,8 @@ package struct AckEpoch: Equatable, Sendable {
     package var currentEpoch: Int64?
     /// The status of the learner's cluster id. It is sent only if the leader has sent its own status.
     package var history: HistoryClaim?
-
-    /// Whether the learner promises to report a session after each of its requests. Conclave's learners up to release
-    /// a745ac62 report only the first request in each tick. Like `history`, this is not sent to Apache's leaders.
-    package var reportsEveryRequest = false
     /// The moves of sessions that the learner has heard of; `nil` if it does not understand ``SessionMove``. It is sent
-    /// only together with the two fields above.
+    /// only together with `history`.
     package var moves: MoveCount?
 
     package init(currentEpoch: Int64?) { self.currentEpoch = currentEpoch }
@@ -124,20 +119,21 @@ package struct AckEpoch: Equatable, Sendable {
         var reader = ByteReader(data ?? [])
         let epoch = try reader.readInt32()
         currentEpoch = epoch == -1 ? nil : Int64(epoch)
-        reportsEveryRequest = reader.remaining == 1 || reader.remaining > 12
         history = try? HistoryClaim(from: &reader)
         guard history != nil, reader.remaining >= 17 else { return }
         try reader.skip(1)
         moves = MoveCount(epoch: try reader.readInt64(), count: try reader.readInt64())
     }
 
-    /// The encoded payload: 4 bytes, plus 12 with `history`, one with `reportsEveryRequest`, and 16 with `moves`.
+    /// The encoded payload: 4 bytes, plus 13 with `history`, and 16 with `moves`.
     package var data: [UInt8] {
         var writer = ByteWriter(capacity: 4)
         writer.writeInt32(currentEpoch.map(Int32.init(truncatingIfNeeded:)) ?? -1)
-        history?.encode(into: &writer)
-        if reportsEveryRequest { writer.writeByte(1) }
-        if let moves, history != nil, reportsEveryRequest {
+        guard let history else { return writer.bytes }
+        history.encode(into: &writer)
+        // Without this byte, a leader of 0.4.0 adds a tick to the timeouts of the learner's sessions.
+        writer.writeByte(1)
+        if let moves {
             writer.writeInt64(moves.epoch)
             writer.writeInt64(moves.count)
         }

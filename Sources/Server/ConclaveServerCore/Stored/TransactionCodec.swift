@@ -7,7 +7,7 @@ import ConclaveWire
 /// long session | int cxid | long zxid | long time | int type | record of the type | int digest version | long digest
 /// ```
 ///
-/// The digest is absent where none was recorded; logs of old releases lack other trailing parts, which the decoder
+/// The digest is absent where none was recorded; logs of old Apache servers lack other trailing parts, which the decoder
 /// tolerates.
 package enum TransactionCodec {
     /// The size of the header: session, cxid, zxid, time and type.

@@ -70,7 +70,7 @@ package enum Remedy: Hashable, Sendable {
         case .compareCopies(let server):
             return "compare 'conclave data show' on all servers, because server \(server) does not report its "
                 + "data. Stop the one with the highest zxid, run 'conclave data recover' there, which loses all later "
-                + "writes, and start Conclave 0.2.0 or later on its files"
+                + "writes, and start Conclave on its files"
         case .restoreOrBeginEmpty:
             return "restore a backup, because no voter that answers can load any; an observer may still have a copy. "
                 + "To lose everything and begin with an empty tree, as a new ensemble does, stop all "

@@ -38,11 +38,6 @@ enum ProgramPath {
         }
     }
 
-    /// Whether a word names a program, for this process's own `PATH`.
-    static func exists(_ name: [UInt8]) -> Bool {
-        (try? find(name, along: ProcessEnvironment.all["PATH"])).map(isFile) ?? false
-    }
-
     private static func isAccessible(_ path: [UInt8], _ mode: Int32) -> Bool {
         withText(path) { access($0, mode) == 0 }
     }

@@ -69,8 +69,9 @@ struct QuorumPayloadTests {
     @Test("The count of moves extends ACKEPOCH without changing its earlier fields, and a short MOVED is refused")
     func moves() throws {
         var ack = AckEpoch(currentEpoch: 3)
-        (ack.history, ack.reportsEveryRequest) = (.unnamed, true)
+        ack.history = .unnamed
         let earlier = ack.data
+        #expect(earlier.count == 17 && earlier.last == 1)
         #expect(try AckEpoch(earlier).moves == nil)
         ack.moves = MoveCount(epoch: 3, count: 7)
         #expect(try AckEpoch(ack.data) == ack && ack.data.starts(with: earlier))

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ConclaveConsensus
 
-@Suite("A leader whose learners are Apache's servers or of earlier releases")
+@Suite("A leader whose learners are Apache's servers")
 struct ForeignLearnerTests {
     /// A leader whose history began in epoch 50,000.
     private func leader() throws -> LeaderHarness {
@@ -36,17 +36,6 @@ struct ForeignLearnerTests {
             var leader = try leader()
             let link = leader.introduce(2, acceptedEpoch: accepted)
             #expect(leader.packets(link).isEmpty == isRefused, "\(accepted)")
-        }
-    }
-
-    @Test("A leader expects reports once a tick only from Conclave's learners that do not promise more")
-    func reports() throws {
-        for (isApache, promises) in [(true, false), (false, false), (false, true)] {
-            var (leader, ack) = (try leader(), AckEpoch(currentEpoch: 0))
-            (ack.history, ack.reportsEveryRequest) = (isApache ? nil : .unnamed, promises)
-            let link = leader.introduce(2)
-            leader.deliver(QuorumPacket(.ackEpoch, zxid: .zero, data: ack.data), on: link)
-            #expect((leader.machine.learnerReportingOncePerTick(on: link) != nil) == (!isApache && !promises))
         }
     }
 }

@@ -30,17 +30,13 @@ struct CommonOptionsTests {
         for command in commands {
             for action in command.actions where action.runsCommand && action.arguments.upperBound == .max {
                 let own = Array(repeating: "/a", count: action.arguments.lowerBound - 1)
-                let parser = Tool.parser(for: command)
+                let parser = ArgumentParser(command)
                 #expect(throws: UsageError.self) {
-                    try parser.parse([action.name] + own.dropLast() + ["--", "/bin/sh", "x"])
+                    try parser.parse([action.name] + own.dropLast() + ["--", "/no/such/program", "x"])
                 }
                 #expect((try? parser.parse([action.name] + own + ["--", "sh", "-h"]))?.command == ["sh", "-h"])
             }
         }
-        // Words that are no program are still what they were for earlier releases.
-        #expect(
-            (try? Tool.parser(for: QueueTool.specification).parse(["consume", "--", "/no/such/queue", "sh"]))?.command
-                == ["sh"])
     }
 
     @Test("Options may precede the command name, even with a value that is itself a command name")

@@ -119,7 +119,7 @@ package final class RemoteFiles {
     private static func refusal(_ answer: AdminResponse) -> String {
         guard ![200, 404].contains(answer.status) else {
             return
-                "no files are offered here. Apache's server and earlier releases are backed up from their data directory"
+                "no files are offered here. Apache's server is backed up from its data directory"
         }
         // Extract the JSON field "error", keeping only printable ASCII so that it is safe to show on a terminal.
         let text = String(bytes: answer.body.prefix(1_000).filter { $0 >= 0x20 && $0 < 0x7F })

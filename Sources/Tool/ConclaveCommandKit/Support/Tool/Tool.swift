@@ -66,7 +66,7 @@ package struct Tool: Sendable {
         command.prepare(words, context)
         var parsed: Arguments?
         do {
-            let arguments = try Self.parser(for: command.specification).parse(words)
+            let arguments = try ArgumentParser(command.specification).parse(words)
             parsed = arguments
             if arguments.has(.help) {
                 context.console.write(text(command.specification))
@@ -167,10 +167,5 @@ package struct Tool: Sendable {
     private func text(_ specification: CommandSpecification) -> String {
         HelpText.command(
             specification, tool: Self.name, style: context.console.style, width: min(110, context.console.width))
-    }
-
-    /// The parser of a command's arguments. It looks for programs along this process's `PATH`.
-    package static func parser(for command: CommandSpecification) -> ArgumentParser {
-        ArgumentParser(command, isProgram: ProgramPath.exists)
     }
 }

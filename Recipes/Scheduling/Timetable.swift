@@ -1,5 +1,11 @@
 public import ConclaveCore
 
+#if canImport(FoundationEssentials)
+public import FoundationEssentials
+#else
+public import Foundation
+#endif
+
 /// The times at which a job is due: a cron expression in a time zone, or an interval.
 ///
 /// ```swift
@@ -76,9 +82,19 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
         description = "@every " + (milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms")
     }
 
+    /// The first due time after a moment; `nil` if there is none before the year 10000.
+    public func next(after moment: Date) -> Date? {
+        next(afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
+    }
+
+    /// Returns the next `count` due times after `moment`, or fewer if the year 10000 comes first.
+    public func next(_ count: Int, after moment: Date) -> [Date] {
+        next(count, afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
+    }
+
     /// The first due time after a moment, both in milliseconds since 1970; `nil` if there is none before the year
     /// 10000.
-    public func next(afterMilliseconds moment: Int64) -> Int64? {
+    package func next(afterMilliseconds moment: Int64) -> Int64? {
         let moment = min(max(moment, -1), Self.times.upperBound)
         let next: Int64? =
             switch form {
@@ -91,7 +107,7 @@ public struct Timetable: Hashable, Sendable, CustomStringConvertible {
 
     /// Returns the next `count` due times after a moment, in milliseconds since 1970; fewer if the year 10000 comes
     /// first.
-    public func next(_ count: Int, afterMilliseconds moment: Int64) -> [Int64] {
+    package func next(_ count: Int, afterMilliseconds moment: Int64) -> [Int64] {
         Array(sequence(first: moment) { next(afterMilliseconds: $0) }.dropFirst().prefix(max(0, count)))
     }
 

@@ -20,7 +20,7 @@ public enum CreateMode: Hashable, Sendable {
     case timeToLiveSequential(Duration)
 
     /// Whether the node is deleted when its session ends.
-    public var isEphemeral: Bool {
+    package var isEphemeral: Bool {
         switch self {
         case .ephemeral, .ephemeralSequential: true
         case .persistent, .persistentSequential, .container, .timeToLive, .timeToLiveSequential: false
@@ -28,7 +28,7 @@ public enum CreateMode: Hashable, Sendable {
     }
 
     /// Whether the server appends a number to the name.
-    public var isSequential: Bool {
+    package var isSequential: Bool {
         switch self {
         case .persistentSequential, .ephemeralSequential, .timeToLiveSequential: true
         case .persistent, .ephemeral, .container, .timeToLive: false

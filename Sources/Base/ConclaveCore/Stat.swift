@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+public import FoundationEssentials
+#else
+public import Foundation
+#endif
+
 /// The metadata of a znode.
 ///
 /// On the wire it takes 68 bytes, with the fields in the order of their declaration.
@@ -7,9 +13,9 @@ public struct Stat: Hashable, Sendable {
     /// The transaction that last changed the data (the create counts).
     public var mzxid: Zxid
     /// When the node was created: milliseconds since 1970, by the leader's clock.
-    public var ctime: Int64
+    @usableFromInline package var ctime: Int64
     /// When the data last changed: milliseconds since 1970, by the leader's clock.
-    public var mtime: Int64
+    @usableFromInline package var mtime: Int64
     /// The number of changes to the node's data.
     public var version: Int32
     /// The number of times that a child was created or deleted, computed as `2 × children ever created − current
@@ -26,9 +32,14 @@ public struct Stat: Hashable, Sendable {
     /// The transaction that last created or deleted a child; at first the node's own `czxid`.
     public var pzxid: Zxid
 
+    /// When the node was created, by the leader's clock.
+    public var creationDate: Date { Date(milliseconds: ctime) }
+    /// When the data last changed, by the leader's clock.
+    public var modificationDate: Date { Date(milliseconds: mtime) }
+
     /// Creates metadata from the values of all fields.
     @inlinable
-    public init(
+    package init(
         czxid: Zxid, mzxid: Zxid, ctime: Int64, mtime: Int64, version: Int32, cversion: Int32, aversion: Int32,
         ephemeralOwner: SessionID, dataLength: Int32, numChildren: Int32, pzxid: Zxid
     ) {

@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+package import FoundationEssentials
+#else
+package import Foundation
+#endif
+
 /// A point on a monotonic clock, in nanoseconds from an arbitrary origin. The clock keeps running while the host is
 /// suspended.
 ///
@@ -57,4 +63,14 @@ package struct WallTime: Hashable, Sendable {
 
     @inlinable
     package init(milliseconds: Int64) { self.milliseconds = milliseconds }
+}
+
+extension Date {
+    /// Creates a date from milliseconds since 1970.
+    package init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
+
+    /// The date in milliseconds since 1970, rounded. A value out of range is clamped, and NaN becomes `Int64.max`.
+    package var milliseconds: Int64 {
+        Int64(exactly: (timeIntervalSince1970 * 1_000).rounded()) ?? (timeIntervalSince1970 < 0 ? .min : .max)
+    }
 }

@@ -25,11 +25,8 @@ public struct WatchEvent: Hashable, Sendable {
     /// 3.9. Comparing events ignores the zxid.
     public var zxid: Zxid? { stored == .zero ? nil : stored }
 
-    /// Creates an event without a zxid.
-    public init(_ kind: Kind, path: String) { self.init(kind, path: path, zxid: nil) }
-
     /// Creates an event with the zxid of the transaction that caused it.
-    public init(_ kind: Kind, path: String, zxid: Zxid?) {
+    package init(_ kind: Kind, path: String, zxid: Zxid? = nil) {
         self.kind = kind
         self.path = path
         stored = zxid ?? .zero

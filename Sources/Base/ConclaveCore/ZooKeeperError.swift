@@ -187,7 +187,7 @@ extension ZooKeeperError.Code: CustomStringConvertible {
     public var description: String { Self.names[self]?.name ?? "error \(rawValue)" }
 
     /// A human-readable explanation of the code.
-    public var explanation: String { Self.names[self]?.sentence ?? "the server answered with error \(rawValue)" }
+    package var explanation: String { Self.names[self]?.sentence ?? "the server answered with error \(rawValue)" }
 
     private static let names: [Self: (name: String, sentence: String)] = [
         .ok: ("Ok", "no error"),

@@ -1,6 +1,6 @@
 /// The hash with which the `digest` scheme derives an identity from `user:password`. All servers and all existing ACLs
 /// must use the same algorithm.
-public enum DigestAlgorithm: String, CaseIterable, Sendable {
+package enum DigestAlgorithm: String, CaseIterable, Sendable {
     /// SHA-1, which is Apache ZooKeeper's default.
     case sha1 = "SHA1"
     /// SHA-2 with 256 bits.

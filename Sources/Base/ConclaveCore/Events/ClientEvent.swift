@@ -22,7 +22,7 @@ public struct ClientEvent: Hashable, Sendable {
     public let reason: String?
 
     /// Makes an event. Control characters in its texts are replaced.
-    public init(_ kind: Kind, server: String? = nil, session: SessionID? = nil, reason: String? = nil) {
+    package init(_ kind: Kind, server: String? = nil, session: SessionID? = nil, reason: String? = nil) {
         self.kind = kind
         self.server = server?.visible()
         self.session = session

@@ -11,7 +11,7 @@ public struct Zxid: RawRepresentable, Hashable, Comparable, Sendable {
     public init(rawValue: Int64) { self.rawValue = rawValue }
 
     /// Creates a zxid from an epoch and a counter.
-    public init(epoch: UInt32, counter: UInt32) {
+    package init(epoch: UInt32, counter: UInt32) {
         rawValue = Int64(bitPattern: UInt64(epoch) << 32 | UInt64(counter))
     }
 

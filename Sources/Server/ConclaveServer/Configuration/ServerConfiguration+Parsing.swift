@@ -32,7 +32,7 @@ extension ServerConfiguration {
     }
 
     /// Reads the short form of Apache's server command: `CLIENT-PORT DATA-DIR [TICK-TIME] [CONNECTIONS-PER-ADDRESS]`.
-    public static func parse(arguments: [String]) throws(ZooKeeperError) -> ServerConfiguration {
+    package static func parse(arguments: [String]) throws(ZooKeeperError) -> ServerConfiguration {
         guard (2...4).contains(arguments.count) else {
             let form = "CLIENT-PORT DATA-DIR [TICK-TIME] [CONNECTIONS-PER-ADDRESS]"
             throw ZooKeeperError(.badConfiguration, message: "expected \(form), found \(arguments.count) arguments")

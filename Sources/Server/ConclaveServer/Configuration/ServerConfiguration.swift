@@ -156,7 +156,7 @@ public struct ServerConfiguration: Sendable {
     ///
     /// All servers of an ensemble need the same function. ACL entries that were made with another function match no
     /// client.
-    public var digestAlgorithm = defaults.digestAlgorithm
+    package var digestAlgorithm = defaults.digestAlgorithm
     /// The super user's id, as `user:base64(hash of user:password)`. Key `DigestAuthenticationProvider.superDigest`,
     /// none.
     public var superDigest: String?
@@ -192,7 +192,7 @@ public struct ServerConfiguration: Sendable {
 
     /// A configuration for tests and demonstrations: a free port on loopback, session timeouts from a fifth of a
     /// second to a minute, no limit on connections from one address.
-    public static func temporary(dataDirectory: String) -> ServerConfiguration {
+    package static func temporary(dataDirectory: String) -> ServerConfiguration {
         var configuration = ServerConfiguration(dataDirectory: dataDirectory, clientPort: 0)
         configuration.tickTimeMilliseconds = 100
         configuration.maximumSessionTimeoutMilliseconds = 60_000
@@ -203,15 +203,15 @@ public struct ServerConfiguration: Sendable {
     }
 
     /// The address that is used where none is given.
-    public static let loopback = "127.0.0.1"
+    package static let loopback = "127.0.0.1"
 }
 
 extension ServerConfiguration {
     /// Where transaction logs are kept.
-    public var logDirectory: String { separateLogDirectory ?? dataDirectory }
+    package var logDirectory: String { separateLogDirectory ?? dataDirectory }
 
     /// The range of session timeouts, in milliseconds. A client's requested timeout is clamped to it.
-    public var sessionTimeoutMilliseconds: ClosedRange<Int> {
+    package var sessionTimeoutMilliseconds: ClosedRange<Int> {
         // A tick is at most a 32-bit number, so twenty of them cannot overflow; the wire carries 32 bits.
         let lowest = min(minimumSessionTimeoutMilliseconds ?? 2 * tickTimeMilliseconds, Int(Int32.max))
         let highest = min(maximumSessionTimeoutMilliseconds ?? 20 * tickTimeMilliseconds, Int(Int32.max))

@@ -17,7 +17,7 @@ extension LocalQuorum {
     }
 
     /// Kills all servers at once, as a power failure does, but what they have written to their disks stays.
-    public func killAll() async {
+    package func killAll() async {
         await withTaskGroup(of: Void.self) { group in
             // `kill` throws only for an unknown id, and these ids are all known.
             for id in servers { group.addTask { try? await self.kill(id) } }
@@ -32,7 +32,7 @@ extension LocalQuorum {
 
     /// Starts all servers that are down.
     /// - Throws: the ``restart(_:)`` error of the failed server with the lowest id, after all attempts have finished.
-    public func restartAll() async throws(ZooKeeperError) {
+    package func restartAll() async throws(ZooKeeperError) {
         let down = shared.now.members.filter { $0.server == nil }.map(\.id)
         let failures = await withTaskGroup(of: (ServerID, ZooKeeperError?).self) { group in
             for id in down {
@@ -79,10 +79,10 @@ extension LocalQuorum {
     /// ``resumeDisk(of:)``.
     ///
     /// The other servers replace a stalled leader after two seconds. Killing and restarting the server ends the stall.
-    public func stopDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.stopDisk() }
+    package func stopDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.stopDisk() }
 
     /// Resumes a server's stalled disk.
-    public func resumeDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.resumeDisk() }
+    package func resumeDisk(of id: ServerID) throws(ZooKeeperError) { try member(id).server?.resumeDisk() }
 
     // MARK: Network
 
@@ -126,7 +126,7 @@ extension LocalQuorum {
 
     /// Resets the client connections of one server, or of all servers if `id` is `nil`. The clients keep their sessions
     /// and can reconnect immediately.
-    public func cutClients(of id: ServerID? = nil) async throws(ZooKeeperError) {
+    package func cutClients(of id: ServerID? = nil) async throws(ZooKeeperError) {
         if let id { _ = try member(id) }
         for member in shared.now.members where id == nil || member.id == id {
             if case .running(let server) = member.phase { await server.cutClients() }

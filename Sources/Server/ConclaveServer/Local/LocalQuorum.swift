@@ -23,12 +23,12 @@ import ConclaveSystem
 /// snapshots work as they do in separate processes. A tick is 100 ms, a silent server is considered dead after two
 /// seconds, and session timeouts range from 200 ms to one minute.
 ///
-/// Inject faults with methods such as ``kill(_:)``, ``restart(_:)``, ``pause(_:)``, ``stopDisk(of:)`` and
+/// Inject faults with methods such as ``kill(_:)``, ``restart(_:)``, ``pause(_:)`` and
 /// ``partition(_:from:)``, which may be called concurrently. A quorum that is released without ``stop()`` keeps
 /// running.
 public final class LocalQuorum: Sendable {
     /// The maximum number of servers in a local quorum, including observers.
-    public static let maximumServers = 99
+    package static let maximumServers = 99
 
     let shared: LocalQuorumState
     private let ensemble: EnsembleConfiguration
@@ -39,7 +39,7 @@ public final class LocalQuorum: Sendable {
     /// Starts an ensemble and waits until all of its servers serve clients.
     ///
     /// - Parameters:
-    ///   - servers: the number of voters, from 1 to ``maximumServers``. A single voter also runs as an ensemble, with
+    ///   - servers: the number of voters, from 1 to 99. A single voter also runs as an ensemble, with
     ///     an election.
     ///   - observers: the number of servers that follow without a vote.
     ///   - modes: the optional features to enable.
@@ -178,7 +178,7 @@ public final class LocalQuorum: Sendable {
     /// Returns when a server serves no clients, because it is down, looks for a leader or catches up with one.
     ///
     /// - Throws: `.badArguments` if there is no such server, `.cancelled`.
-    public func untilNotServing(_ id: ServerID) async throws(ZooKeeperError) {
+    package func untilNotServing(_ id: ServerID) async throws(ZooKeeperError) {
         _ = try member(id)
         _ = try await shared.until { state -> Bool? in
             state.members.contains { $0.id == id && $0.serves } ? nil : true

@@ -28,7 +28,7 @@ public struct ServerEvent: Hashable, Sendable {
     public let server: ServerID?
 
     /// Makes an event. Control characters in the message are replaced.
-    public init(
+    package init(
         _ level: EventLevel, _ message: String, _ kind: Kind = .other, duration: Duration? = nil,
         server: ServerID? = nil
     ) {

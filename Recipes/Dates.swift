@@ -1,5 +1,5 @@
 // This file adds a `Date` version of every API of the recipes that uses milliseconds since 1970.
-public import ConclaveCore
+import ConclaveCore
 
 #if canImport(FoundationEssentials)
 public import FoundationEssentials
@@ -7,38 +7,10 @@ public import FoundationEssentials
 public import Foundation
 #endif
 
-extension Date {
-    fileprivate init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1_000) }
-
-    /// The date in milliseconds since 1970, rounded. A value out of range is clamped, and NaN becomes `Int64.max`.
-    fileprivate var milliseconds: Int64 {
-        Int64(exactly: (timeIntervalSince1970 * 1_000).rounded()) ?? (timeIntervalSince1970 < 0 ? .min : .max)
-    }
-}
-
-extension Stat {
-    /// `ctime` as a date.
-    public var creationDate: Date { Date(milliseconds: ctime) }
-    /// `mtime` as a date.
-    public var modificationDate: Date { Date(milliseconds: mtime) }
-}
-
 extension DelayQueue {
     /// Puts an item that can be taken from a given time on. Waits while the queue is full.
     public func put(_ item: Item, due: Date, timeout: Duration? = nil) async throws {
         try await put(item, dueMilliseconds: due.milliseconds, timeout: timeout)
-    }
-}
-
-extension Timetable {
-    /// The first due time after a moment; `nil` if there is none before the year 10000.
-    public func next(after moment: Date) -> Date? {
-        next(afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
-    }
-
-    /// Returns the next `count` due times after `moment`, or fewer if the year 10000 comes first.
-    public func next(_ count: Int, after moment: Date) -> [Date] {
-        next(count, afterMilliseconds: moment.milliseconds).map(Date.init(milliseconds:))
     }
 }
 

@@ -4,8 +4,8 @@ import ConclaveReplica
 
 /// How a server behaves: where it keeps its data, where it listens, and its limits.
 ///
-/// Every property names the key of Apache ZooKeeper's configuration file that sets it (``parse(text:file:)``) and its
-/// default. Where the default differs from Apache's, the property says so. Sizes are in bytes and times in
+/// ``parse(text:file:)`` and ``load(file:)`` read every setting from the keys of Apache ZooKeeper's configuration file.
+/// Each property names its key, and says so if its default differs from Apache's. Sizes are in bytes and times in
 /// milliseconds, whatever unit the key has.
 public struct ServerConfiguration: Sendable {
     private static let defaults = ServerOptions()
@@ -15,7 +15,7 @@ public struct ServerConfiguration: Sendable {
     /// Where snapshots are kept. Key `dataDir`, required.
     public var dataDirectory: String
     /// Where transaction logs are kept; `nil` for the data directory. Key `dataLogDir`.
-    public var separateLogDirectory: String?
+    package var separateLogDirectory: String?
     /// The port for clients; 0 picks a free one. Key `clientPort`, required in a file.
     public var clientPort: Int
     /// The address that clients connect to: a host name, an IPv4 or an IPv6 address; `0.0.0.0` and `::` stand for all
@@ -25,44 +25,44 @@ public struct ServerConfiguration: Sendable {
     public var clientAddress = ServerConfiguration.loopback
     /// How many connections the system may hold that have not been accepted yet; `nil` leaves it to the server. Key
     /// `clientPortListenBacklog`, -1 for `nil`.
-    public var listenBacklog: Int?
+    package var listenBacklog: Int?
 
     // MARK: Time
 
     /// The unit of other timeouts, in milliseconds, at least 1. Key `tickTime`, 3000.
-    public var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
+    package var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
     /// The shortest session timeout a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
-    public var minimumSessionTimeoutMilliseconds: Int?
+    package var minimumSessionTimeoutMilliseconds: Int?
     /// The longest session timeout a client gets, in milliseconds; `nil` for 20 ticks. Key `maxSessionTimeout`.
-    public var maximumSessionTimeoutMilliseconds: Int?
+    package var maximumSessionTimeoutMilliseconds: Int?
     /// How long a connection may stay without a session, in milliseconds. Key `nio.sessionlessCnxnTimeout`, 10,000.
-    public var sessionlessTimeoutMilliseconds = Int(defaults.sessionlessTimeoutMilliseconds)
+    package var sessionlessTimeoutMilliseconds = Int(defaults.sessionlessTimeoutMilliseconds)
 
     // MARK: Limits
 
     /// The limit on connections from one address; 0 for no limit. Key `maxClientCnxns`, 60.
-    public var maximumConnectionsPerAddress = 60
+    package var maximumConnectionsPerAddress = 60
     /// The limit on all connections; 0 for as many as there are file descriptors. Key `maxCnxns`, 0.
-    public var maximumConnections = 0
+    package var maximumConnections = 0
     /// The limit on all sessions, including disconnected ones. Key `conclave.maxSessions`, 4,000,000.
-    public var maximumSessions = defaults.sessionLimit
+    package var maximumSessions = defaults.sessionLimit
     /// Paths that one connection may watch; 0 for as many as ``maximumWatchBytesPerConnection`` allows. Key
     /// `conclave.maxWatchesPerConnection`, 0.
-    public var maximumWatchesPerConnection = 0
+    package var maximumWatchesPerConnection = 0
     /// Memory for the watches of one connection, in bytes: each counts its path and 200 bytes. Key
     /// `conclave.maxWatchBytesPerConnection`, 256 MiB.
-    public var maximumWatchBytesPerConnection = Limits.watchBytesPerConnection.value
+    package var maximumWatchBytesPerConnection = Limits.watchBytesPerConnection.value
     /// The memory limit for all watches, in bytes. Each watch counts as its path plus 200 bytes. Key
     /// `conclave.maxWatchBytes`, 2 GiB.
-    public var maximumWatchBytes = Limits.watchBytes.value
+    package var maximumWatchBytes = Limits.watchBytes.value
     /// Operations in one multi; 0 for as many as fit into ``maximumFrameBytes``. Key `conclave.maxMultiOperations`, 0.
-    public var maximumMultiOperations = 0
+    package var maximumMultiOperations = 0
     /// Bytes of events waiting for one connection that does not read; beyond it the connection is closed. Key
     /// `conclave.maxOutputBytesPerConnection`, 64 MiB.
-    public var maximumOutputBytesPerConnection = defaults.outputLimitBytes
+    package var maximumOutputBytesPerConnection = defaults.outputLimitBytes
     /// The number of requests in progress at which the server holds back clients that already wait for a reply. Key
     /// `globalOutstandingLimit`, 1000.
-    public var outstandingRequestLimit = defaults.backPressure.outstandingLimit
+    package var outstandingRequestLimit = defaults.backPressure.outstandingLimit
     /// The number of requests in progress at which the throttle holds back all clients; 0 disables the throttle. Key
     /// `request_throttle_max_requests`, 0.
     package var requestsInProgress = defaults.backPressure.requestsInProgress
@@ -82,48 +82,48 @@ public struct ServerConfiguration: Sendable {
 
     /// The number of transactions between snapshots, at least 2. A snapshot is due at a random point between half of
     /// this number and the full number. Key `snapCount`, 100,000.
-    public var snapshotEvery = 100_000 { didSet { snapshotsInProportion = false } }
+    package var snapshotEvery = 100_000 { didSet { snapshotsInProportion = false } }
     /// The bytes of log between snapshots, randomised like ``snapshotEvery``; `nil` for no such limit. Key
     /// `snapSizeLimitInKb`, 4 GiB; 0 or less for `nil`.
-    public var snapshotEveryBytes: Int64? = 4 << 30 { didSet { snapshotsInProportion = false } }
+    package var snapshotEveryBytes: Int64? = 4 << 30 { didSet { snapshotsInProportion = false } }
     /// Whether a due snapshot is postponed until the last snapshot and the log after it are about 1.5 times the size of
     /// the tree. It is `true` until ``snapshotEvery`` or ``snapshotEveryBytes`` is set.
-    public var snapshotsInProportion = StorageRules().snapshotsInProportion
+    package var snapshotsInProportion = StorageRules().snapshotsInProportion
     /// How many bytes of a log file are preallocated; 0 disables preallocation. Key `preAllocSize` (in KiB), 4 MiB
     /// (Apache: 64 MiB).
-    public var preallocateBytes: Int64 = 4 << 20
+    package var preallocateBytes: Int64 = 4 << 20
     /// The size at which a new log file is begun, in bytes; `nil` for only at snapshots.
     /// Key `txnLogSizeLimitInKb`, `nil`.
-    public var logSizeLimitBytes: Int64?
+    package var logSizeLimitBytes: Int64?
     /// How many snapshots a purge keeps, at least 3. Key `autopurge.snapRetainCount`, 3.
-    public var retainedSnapshots = StorageRules().retainedSnapshots
+    package var retainedSnapshots = StorageRules().retainedSnapshots
     /// Seconds between two purges of old snapshots and logs; 0 for never. Key `autopurge.purgeInterval` (hours, or a
     /// number with `d`, `h`, `m` or `s`), 0.
-    public var purgeIntervalSeconds = 0 { didSet { purgesAfterSnapshots = false } }
+    package var purgeIntervalSeconds = 0 { didSet { purgesAfterSnapshots = false } }
     /// Whether old snapshots and logs are purged after each snapshot. `true` until ``purgeIntervalSeconds`` is set.
-    public var purgesAfterSnapshots = StorageRules().purgesAfterSnapshots
+    package var purgesAfterSnapshots = StorageRules().purgesAfterSnapshots
     /// Whether writes are acknowledged only when they are on the disk. Key `forceSync`, `yes`.
     ///
     /// With `no` a crash of the machine can lose acknowledged writes.
     public var forceSync = true
     /// The most requests that share one sync. Key `maxBatchSize`, 1000.
-    public var maximumBatchSize = StorageRules().batchLimit
+    package var maximumBatchSize = StorageRules().batchLimit
     /// Whether to replay logs although there is no snapshot. Key `snapshot.trust.empty`, `false`.
-    public var trustsMissingSnapshot = false
+    package var trustsMissingSnapshot = false
     /// Whether missing directories are made. Key `datadir.autocreate`, `true`.
-    public var createsDirectories = true
+    package var createsDirectories = true
     /// Whether an empty member of an ensemble votes as long as it hears of no server with data. Key `db.autocreate`,
     /// `true`.
     ///
     /// This is how a new ensemble bootstraps, once all its voters have been heard. With `false`, the server does not vote until it has received the data
     /// from a leader. A file named `initialize` in its log directory lets it vote in any case.
-    public var createsDatabase = true
+    package var createsDatabase = true
     /// Selects the error code with which a standalone server refuses a reconfiguration. Key `reconfigEnabled`, `false`.
     package var isReconfigurationEnabled = defaults.reconfigEnabled
     /// A disk sync that takes longer than this many milliseconds is reported. Key `fsync.warningthresholdms`, 1000.
-    public var slowSyncMilliseconds = 1000
+    package var slowSyncMilliseconds = 1000
     /// Whether a digest of the tree is kept in logs and snapshots and checked against. Key `digest.enabled`, `true`.
-    public var digestEnabled = defaults.digestEnabled
+    package var digestEnabled = defaults.digestEnabled
 
     // MARK: Nodes
 
@@ -131,26 +131,26 @@ public struct ServerConfiguration: Sendable {
     public var extendedTypesEnabled = defaults.extendedTypes
     /// How often containers and nodes with a time to live are looked at, in milliseconds. Key
     /// `znode.container.checkIntervalMs`, 60,000.
-    public var containerCheckIntervalMilliseconds = Int(defaults.containerCheckMilliseconds)
+    package var containerCheckIntervalMilliseconds = Int(defaults.containerCheckMilliseconds)
     /// The limit on container and TTL nodes that are removed per minute. Key `znode.container.maxPerMinute`,
     /// 2,147,483,647, which limits nothing.
-    public var containerMaximumPerMinute = defaults.containerDeletesPerMinute
+    package var containerMaximumPerMinute = defaults.containerDeletesPerMinute
     /// When to delete a container that never had a child, in milliseconds after its creation; 0 for never. Key
     /// `znode.container.maxNeverUsedIntervalMs`, 0.
-    public var containerMaximumNeverUsedMilliseconds: Int64 = defaults.containerNeverUsedMilliseconds
+    package var containerMaximumNeverUsedMilliseconds: Int64 = defaults.containerNeverUsedMilliseconds
     /// Whether hard quotas are enforced. Key `enforceQuota`, `false`.
-    public var enforcesQuota = defaults.enforceQuota
+    package var enforcesQuota = defaults.enforceQuota
 
     // MARK: Access
 
     /// Whether access control lists are ignored. Key `skipACL`, `no`.
-    public var skipsACL = defaults.skipACL
+    package var skipsACL = defaults.skipACL
     /// Whether `exists` needs READ on a node that exists, and events are kept from those who may not read the node. Key
     /// `conclave.checkReadOnExistsAndEvents`, `true`: as Apache since 3.8.4 (ZOOKEEPER-2590, CVE-2024-23944); `false`
     /// is what 3.8.0 does.
-    public var checksReadOnExistsAndEvents = defaults.existsRequiresRead
+    package var checksReadOnExistsAndEvents = defaults.existsRequiresRead
     /// Whether clients may authenticate with the scheme `digest`. Key `DigestAuthenticationProvider.enabled`, `true`.
-    public var digestAuthenticationEnabled = defaults.digestAuthentication
+    package var digestAuthenticationEnabled = defaults.digestAuthentication
     /// The hash function with which the `digest` scheme derives an id from a name and a password. Key
     /// `DigestAuthenticationProvider.digestAlg`, `SHA1`.
     ///
@@ -162,7 +162,7 @@ public struct ServerConfiguration: Sendable {
     public var superDigest: String?
     /// The four-letter words that are answered. Key `4lw.commands.whitelist`: words separated by commas, or `*`; `srvr`
     /// is always among them.
-    public var fourLetterWords = FourLetterWords.only([])
+    package var fourLetterWords = FourLetterWords.only([])
     /// The settings for TLS, logins and the audit log. They can be set only through a configuration file.
     var security = SecuritySettings()
     var http = HTTPSettings()
@@ -221,14 +221,14 @@ extension ServerConfiguration {
 
 extension ServerConfiguration {
     /// Which four-letter words a server answers.
-    public enum FourLetterWords: Hashable, Sendable {
+    package enum FourLetterWords: Hashable, Sendable {
         /// The server answers every word that it knows.
         case all
         /// The server answers only these words and `srvr`.
         case only(Set<String>)
 
         /// Whether a word is answered.
-        public func allows(_ word: String) -> Bool {
+        package func allows(_ word: String) -> Bool {
             switch self {
             case .all: true
             case .only(let words): word == "srvr" || words.contains(word)

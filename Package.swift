@@ -96,10 +96,11 @@ let package = Package(
         // Benchmarks.
         library(
             "Benchmarks/Kit", named: "BenchmarkKit", uses: "Client Core Identity Recipes ServerCore System TLS Wire"),
-        program("Benchmarks/Load", named: "conclave-load", uses: "Arguments BenchmarkKit Core System"),
+        program("Benchmarks/Load", named: "conclave-load", uses: "Arguments BenchmarkKit Core ServerCore System"),
         program("Benchmarks/RecipeLoad", named: "recipe-load", uses: "Arguments BenchmarkKit Client"),
         program(
-            "Benchmarks/Bench", named: "conclave-bench", uses: "Arguments BenchmarkKit Client CommandKit Core System"),
+            "Benchmarks/Bench", named: "conclave-bench",
+            uses: "Arguments BenchmarkKit Client CommandKit Core ServerCore System"),
         program(
             "Benchmarks/Micro", named: "MicroBenchmarks",
             uses: "Arguments BenchmarkKit CBenchmarkCounting Consensus Core LibC Recipes Replica ServerCore Session "
@@ -177,7 +178,8 @@ let package = Package(
             uses: "ClusterSimulation Core RecipeSimulation ServerCore Simulator TestLanes Wire"),
         tests(
             "Tests/Tool/BenchmarkTests",
-            uses: "Arguments BenchmarkKit conclave-bench Core Server System TestLanes TLS Wire WireFixtures"),
+            uses: "Arguments BenchmarkKit conclave-bench Core Server ServerCore System TestLanes TLS Wire "
+                + "WireFixtures"),
         program("Tests/Interop/swift", named: "interop-holder", uses: "Recipes"),
         program("Tests/Interop/services/LockHolder", named: "lock-holder", uses: "LibC Recipes"),
         program("Tests/Interop/services/FirstService", named: "first-service", uses: "Recipes"),

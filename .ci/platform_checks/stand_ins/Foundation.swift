@@ -1,6 +1,6 @@
-// Foundation has no textual interface in the toolchain, so it cannot be had for another system. These declarations stand for
-// the little that the libraries use. The build for Linux checks the same code against the real one.
-// Only the types count: nothing here is run. Add only what Apple's Foundation and FoundationEssentials both have.
+// Foundation has no textual interface in the toolchain, so it cannot be had for another system. These declarations
+// stand for the little that the libraries use. The build for Linux checks the same code against the real one. Only the
+// types count: nothing here is run. Add only what Apple's Foundation and FoundationEssentials both have.
 
 public struct Data: RandomAccessCollection, MutableCollection, RangeReplaceableCollection, Hashable, Codable, Sendable {
     public init() {}

@@ -37,8 +37,8 @@ public struct ZooKeeperError: Error, Sendable {
     ///
     /// This is true for `connectionLoss`, `operationTimeout`, `requestTimeout` and `cancelled`. With any other code it
     /// is true if the call had sent a write whose reply is missing or unreadable, for example when the session ended
-    /// or a recipe's timeout passed. It is also true for every error that a recipe raises after it has begun to run your
-    /// closure, such as `holdLost`.
+    /// or a recipe's timeout passed. It is also true for every error that a recipe raises after it has begun to run
+    /// your closure, such as `holdLost`.
     public var isOutcomeUnknown: Bool {
         mayHaveWritten || code == .connectionLoss || code == .operationTimeout || code == .requestTimeout
             || code == .cancelled

@@ -106,8 +106,8 @@ package struct BackupCopier<D: Disk> {
         }
     }
 
-    /// Throws if the server's history is neither the backup's nor restored or recovered from it. Across a gap, only the cluster ids
-    /// can show this.
+    /// Throws if the server's history is neither the backup's nor restored or recovered from it. Across a gap, only the
+    /// cluster ids can show this.
     private func refuseOtherHistory(behind end: Zxid) throws(StorageError) {
         guard let history, let theirs = source.history, history != theirs, source.record?.fork?.parent != history
         else { return }

@@ -20,8 +20,9 @@ package enum LinkAction: Equatable, Sendable {
     case send(LinkID, [UInt8])
     /// Like `send`, but the bytes are not urgent and may be delayed by some milliseconds for batching.
     case sendLater(LinkID, [UInt8])
-    /// Send raw snapshot bytes, which are not framed as a packet. The driver reports when they have drained, however few
-    /// they are. After other bytes it need do so only if they fill a burst; see ``EnsembleOptions/learnerBurstBytes``.
+    /// Send raw snapshot bytes, which are not framed as a packet. The driver reports when they have drained, however
+    /// few they are. After other bytes it need do so only if they fill a burst; see
+    /// ``EnsembleOptions/learnerBurstBytes``.
     case stream(LinkID, [UInt8])
     /// Close the connection after flushing its output. The text gives the reason.
     case close(LinkID, String)

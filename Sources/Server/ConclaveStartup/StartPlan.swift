@@ -64,8 +64,8 @@ package struct StartPlan: Sendable {
         }
     }
 
-    /// Returns whether the member's list matches the configuration that the ensemble committed. The version alone is not enough,
-    /// because it stays the same when an operator edits the file.
+    /// Returns whether the member's list matches the configuration that the ensemble committed. The version alone is
+    /// not enough, because it stays the same when an operator edits the file.
     func wasAgreedOn(in tree: DataTree) -> Bool {
         guard let list = member?.configuration, list.version != 0, let node = tree.find("/zookeeper/config"),
             // A node that holds no valid list proves no agreement.

@@ -133,6 +133,8 @@ struct ChecksumTests {
 
     @Test(
         "Base64 refuses whitespace, other alphabets, and padding in the wrong place or amount",
-        arguments: ["Z", "Z===", "Zg=", "Zg===", "Zg=A", "Zm9v=", "Zg==Zg==", "=", "====", "Zm 9v", "Zm9v\n", "Zm-_", "Zé"])
+        arguments: [
+            "Z", "Z===", "Zg=", "Zg===", "Zg=A", "Zm9v=", "Zg==Zg==", "=", "====", "Zm 9v", "Zm9v\n", "Zm-_", "Zé",
+        ])
     func invalidBase64(text: String) { #expect(Base64.decode(text) == nil) }
 }

@@ -103,6 +103,17 @@ struct DigestMD5AndLoginFileTests {
         #expect(try server.verify(Array(response.utf8), among: list.logins).user == "bob")
     }
 
+    @Test("In users and login files, a byte that is not UTF-8 is ignored in a comment and refused in a password")
+    func strayByte() throws {
+        let stray = TextFile.text(of: [0xE9])
+        #expect(try UserList("# \(stray)\nbob:secret").logins.map(\.user) == ["bob"])
+        #expect(complaint { try UserList("\nbob:p\(stray)ss") } == "line 2: " + TextFile.refusal)
+        #expect(try LoginFile("// \(stray)\nS { /* \(stray) */ M required user_a=b; };").users(of: "S").count == 1)
+        for value in ["p\(stray)ss", "\"p\(stray)ss\""] {
+            #expect(complaint { try LoginFile("S {\nM required user_a=\(value); };") } == "line 2: " + TextFile.refusal)
+        }
+    }
+
     @Test(
         "A syntax error in a login file is reported with its cause and without the password",
         arguments: [

@@ -4,7 +4,8 @@ import ConclaveServerCore
 @testable import ConclaveAdmin
 @testable import ConclaveIdentity
 
-/// The parsers of outside material, each with what must hold for any input. `ParserPropertyTests` and `Tests/Fuzz/run` both use this.
+/// The parsers of outside material, each with what must hold for any input. `ParserPropertyTests` and `Tests/Fuzz/run`
+/// both use this.
 enum FuzzedParser: String, CaseIterable {
     case der, pem, jks, login, sasl, http
 

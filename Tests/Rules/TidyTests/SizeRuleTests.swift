@@ -9,7 +9,7 @@ import Testing
         "ConclaveReplica.ServerOptions": .init(properties: 35, "One property for each setting."),
         "ConclaveServer.EnsembleSettings": .init(properties: 27, "One property for each configuration key."),
         "ConclaveServer.SecuritySettings": .init(properties: 29, "One property for each configuration key."),
-        "ConclaveServer.ServerConfiguration": .init(properties: 56, "Public API, with a property for each key."),
+        "ConclaveServer.ServerConfiguration": .init(properties: 56, "One property for each configuration key."),
         "ConclaveTree.DataTree": .init(lines: 1_100, "Reads, apply and snapshots work on the same node storage."),
     ]
 

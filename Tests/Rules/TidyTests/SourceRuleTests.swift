@@ -38,8 +38,9 @@ import Testing
         let banned = try SourcePattern(
             #"ContinuousClock|SuspendingClock|SystemRandomNumberGenerator|\bTask\s*[{(]|Task\.|\.random\(in: [^,\n]*\)$|"#
                 + #"DispatchQueue|\bMutex\b|\bprint\(|\bDate(\.init)?\(\)|\bDate\.now\b|: Date = \.now\b|SinceNow|"#
-                + #"FileManager|FileHandle|ProcessInfo|\b(Data|String)\(contentsOf|\.write\(to(File)?:|\bUUID\(\)|"#
-                + #"\b(TimeZone|Calendar|Locale)\.current\b|(timeZone|calendar|locale)(:| =) \.current\b|autoupdatingCurrent"#)
+                + #"FileManager|FileHandle|ProcessInfo|\b(Data|String)\(contentsOf|\.write\(to(File)?: [^&]|\bUUID\(\)|"#
+                + #"\b(TimeZone|Calendar|Locale)\.current\b|(timeZone|calendar|locale)(:| =) \.current\b|autoupdatingCurrent"#
+        )
         for file in SourceTree.pureModules.flatMap(tree.module) {
             let found = file.lines(matching: banned)
             #expect(found.isEmpty, "\(found.joined(separator: "\n"))")

@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveIdentity
+import ConclaveServerCore
 import ConclaveTree
 import ConclaveWire
 import Testing

@@ -1,11 +1,12 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSimulator
 import Foundation
 import TestLanes
 import Testing
 
-/// Three servers with four acknowledged entries each, every one of them whole or damaged: 4,096 states. In 2,401 of them each
-/// entry is whole somewhere. `CONCLAVE_DAMAGE_MATRIX=all` tries all states instead of a sample.
+/// Three servers with four acknowledged entries each, every one of them whole or damaged: 4,096 states. In 2,401 of
+/// them each entry is whole somewhere. `CONCLAVE_DAMAGE_MATRIX=all` tries all states instead of a sample.
 ///
 /// Source: Alagappan et al., Protocol-Aware Recovery (FAST 2018).
 @Suite(.aside) struct DamageMatrixTests {

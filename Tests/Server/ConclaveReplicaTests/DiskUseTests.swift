@@ -1,5 +1,6 @@
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveWire
 import TestLanes

@@ -72,7 +72,8 @@ struct HungLeaderTests {
         #expect(ring.roles == roles)
     }
 
-    /// The servers come to their next beat only after each of these times, of which some wait this share for a processor.
+    /// The servers come to their next beat only after each of these times, of which some wait this share for a
+    /// processor.
     private func starve(_ ids: [ServerID], _ gaps: [Int64], percent: Int64 = 99, _ ring: inout ReplicaRing) {
         for gap in gaps {
             ring.freeze(milliseconds: gap)

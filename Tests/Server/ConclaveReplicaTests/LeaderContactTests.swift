@@ -1,6 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveServerCore
+import ConclaveWire
 import Testing
 
 @testable import ConclaveReplica

@@ -4,6 +4,7 @@ import ConclaveReplica
 import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
+import ConclaveWire
 import Testing
 
 extension ReplicaRing {

@@ -2,10 +2,11 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveServerCore
+import ConclaveWire
 import Testing
 
-/// Servers of an ensemble whose disks stand still. A tick has 2 s, syncLimit is 5 ticks, and 16 KiB may wait for a disk: with
-/// 1,000 bytes of data and what is counted beside them five transactions.
+/// Servers of an ensemble whose disks stand still. A tick has 2 s, syncLimit is 5 ticks, and 16 KiB may wait for a
+/// disk: with 1,000 bytes of data and what is counted beside them five transactions.
 struct SlowDiskTests {
     private static func ring(observers: Int = 0) throws -> (ring: ReplicaRing, leader: ServerID) {
         var ring = try ReplicaRing(

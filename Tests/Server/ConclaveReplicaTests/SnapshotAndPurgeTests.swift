@@ -2,6 +2,7 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
 import ConclaveServerCore
+import ConclaveWire
 import Testing
 
 /// When snapshots and purges are due, and that writes wait neither for them nor for a follower's log read.

@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveReplica
 import ConclaveServerCore
+import ConclaveWire
 import Testing
 
 /// Syncs among other requests of one client, wherever it is connected.

@@ -53,6 +53,18 @@ struct ConfigurationEncodingAndTypoTests {
         }
     }
 
+    @Test("A users file in UTF-16 is refused with a message that names the file and the encoding")
+    func sixteenBitUsers() throws {
+        let directory = try TemporaryDirectory(prefix: "conclave-editor")
+        defer { directory.remove() }
+        let path = directory.path + "/users"
+        try Data(utf16("\u{FEFF}bob:secret\r\n", swapped: false)).write(to: URL(filePath: path))
+        var configuration = ServerConfiguration(dataDirectory: "/d")
+        configuration.security.usersFile = path
+        let refusal = #expect(throws: (any Error).self) { try Passwords(configuration) }
+        #expect(refusal.map { "\($0)" } == "\(path): \(TextFile.refusal)")
+    }
+
     @Test("A byte that is not UTF-8 does no harm in a comment, and is refused with its line in a key or value")
     func strayByte() throws {
         func file(_ line: String) -> [UInt8] {
@@ -131,7 +143,9 @@ struct ConfigurationEncodingAndTypoTests {
         let text = "dataDir=\(directory.path)\nclientPort=1\ninitLimit=1\nsyncLimit=1\n" + list
         try Data(("\u{FEFF}" + text).utf8).write(to: URL(filePath: directory.path + "/zoo.cfg"))
         try Data(utf16("\u{FEFF}2\r\n", swapped: false)).write(to: URL(filePath: directory.path + "/myid"))
-        let refusal = #expect(throws: ZooKeeperError.self) { try ServerConfiguration.load(file: directory.path + "/zoo.cfg") }
+        let refusal = #expect(throws: ZooKeeperError.self) {
+            try ServerConfiguration.load(file: directory.path + "/zoo.cfg")
+        }
         #expect(refusal?.message.hasSuffix("/myid:1: " + TextFile.refusal) == true)
         try Data("\u{FEFF}2\r\n".utf8).write(to: URL(filePath: directory.path + "/myid"))
         #expect(try ServerConfiguration.load(file: directory.path + "/zoo.cfg").configuration.ensemble?.myID == 2)

@@ -15,12 +15,13 @@ import Testing
     private static func reloaded(_ tree: DataTree, shuffled random: inout SeededRandom) -> DataTree {
         var source = tree
         let plan = source.beginSnapshot()
-        var nodes: [SnapshotNode] = []
+        var nodes: [ConclaveTree.SnapshotNode] = []
         var hasMore = true
         while hasMore {
             hasMore = source.nextSnapshotNodes(limitBytes: 4096) { node in
                 let data = node.data.map { Array($0)[...] }
-                nodes.append(SnapshotNode(path: node.path, data: data, aclKey: node.aclKey, stat: node.stat))
+                nodes.append(
+                    ConclaveTree.SnapshotNode(path: node.path, data: data, aclKey: node.aclKey, stat: node.stat))
             }
         }
         // Apache's files order siblings by hashes; parents always come first.

@@ -118,7 +118,7 @@ import Testing
         var tree = tree()
         tree.apply(20, .setData(path: usage, data: Array("count=77,bytes=88".utf8), version: 1))
         let plan = tree.beginSnapshot()
-        var nodes: [SnapshotNode] = []
+        var nodes: [ConclaveTree.SnapshotNode] = []
         while tree.nextSnapshotNodes(limitBytes: 100, emit: { nodes.append($0) }) {}
         var loaded = DataTree()
         loaded.beginLoading()

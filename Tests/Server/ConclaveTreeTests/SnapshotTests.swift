@@ -8,7 +8,7 @@ import Testing
     /// A snapshot as it would stand in a file.
     private struct File {
         var plan: SnapshotPlan
-        var nodes: [SnapshotNode] = []
+        var nodes: [ConclaveTree.SnapshotNode] = []
 
         func load(options: TreeOptions) -> (DataTree, [LoadProblem]) {
             var tree = DataTree(options: options)
@@ -54,7 +54,7 @@ import Testing
                 for _ in 0..<Int.random(in: 0..<6, using: &random) { tree.apply(generator.next(), effects: &effects) }
                 hasMore = tree.nextSnapshotNodes(limitBytes: Int.random(in: 1..<800, using: &random)) { node in
                     file.nodes.append(
-                        SnapshotNode(
+                        ConclaveTree.SnapshotNode(
                             path: node.path, data: node.data.map { Array($0)[...] }, aclKey: node.aclKey,
                             stat: node.stat))
                 }

@@ -19,4 +19,6 @@ package struct KerberosKeys: Equatable, Sendable {
     package let keytab: String?
     /// The server's principal, or `nil` to accept any principal in the keytab.
     package let principal: String?
+
+    package init(keytab: String?, principal: String?) { (self.keytab, self.principal) = (keytab, principal) }
 }

@@ -28,8 +28,8 @@ package struct ElectionLinks: Sendable {
         /// The number of consecutive short-lived connections. They occur when a proxy accepts connections for a dead
         /// server.
         var shortLinks = 0
-        /// Whether the peer has stopped answering. The host of a hung server still accepts connections, so the peer then
-        /// counts as reachable only after it has sent a message.
+        /// Whether the peer has stopped answering. The host of a hung server still accepts connections, so the peer
+        /// then counts as reachable only after it has sent a message.
         var isSilent = false
         var isDialling = false
         /// When to dial the peer next. Only voters are dialled on a schedule.

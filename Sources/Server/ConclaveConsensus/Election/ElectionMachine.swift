@@ -743,8 +743,8 @@ package struct ElectionMachine: Sendable {
 
     // MARK: Lost data
 
-    // Election rules for a server that may have lost its acknowledged transactions or promised epochs. Such a server does
-    // not vote, and follows only a leader that has a quorum without it.
+    // Election rules for a server that may have lost its acknowledged transactions or promised epochs. Such a server
+    // does not vote, and follows only a leader that has a quorum without it.
     //
     // - Source: Michael, Ports, Sharma, Szekeres: Recovering Shared Objects Without Stable Storage (DISC 2017), on
     //   promises that others still rely on after their sender has forgotten them.
@@ -836,8 +836,8 @@ package struct ElectionMachine: Sendable {
     }
 
     /// Whether this server's history has been recovered although another voter has newer writes, or has had a leader
-    /// since, on which holders may rely. The recovered history gets no leader until that voter has left the earlier one,
-    /// even while the voter is stopped for the operator's decision. The same holds for ``yieldsToOlderData``.
+    /// since, on which holders may rely. The recovered history gets no leader until that voter has left the earlier
+    /// one, even while the voter is stopped for the operator's decision. The same holds for ``yieldsToOlderData``.
     private var awaitsOtherCopy: Bool {
         if yieldsToOlderData { return true }
         guard let fork = greetings.awaitedFork else { return false }

@@ -44,7 +44,8 @@ struct ConnectedLearner: Sendable {
     private var since: Instant
     /// Whether the learner is an observer, which receives commits but does not vote.
     private(set) var isObserver = false
-    /// `false` for old versions of Apache ZooKeeper without the epoch handshake, which get no LEADERINFO and send no ACKEPOCH.
+    /// `false` for old versions of Apache ZooKeeper without the epoch handshake, which get no LEADERINFO and send no
+    /// ACKEPOCH.
     private(set) var knowsEpochs = true
     /// Whether the learner supports cluster ids, which it shows by reporting its id or the lack of one.
     var knowsIDs = false

@@ -453,7 +453,8 @@ package struct LeaderMachine: Sendable {
         let last = learners[slot].lastZxid
         var plan = SyncPlan(learner: last, lastProcessed: tracker.lastCommitted, log: history, options: options)
         // Until a quorum has this epoch, a voter that stored the epoch without its history could win the next election
-        // and drop committed transactions (ZOOKEEPER-4643). Every release of Apache's syncs a snapshot before the epoch.
+        // and drop committed transactions (ZOOKEEPER-4643). Every release of Apache's syncs a snapshot before the
+        // epoch.
         if phase == .awaitingAcks, voter(slot) != nil, !learners[slot].storesHistoryBeforeEpoch,
             plan.sendsTransactions(of: history)
         {

@@ -4,8 +4,8 @@ import ConclaveServerCore
 /// from the previous epoch.
 ///
 /// A leader confirms a move only after a quorum has heard of it. That quorum shares a server with the quorum that
-/// promises the next epoch, so the highest count among those promises covers every confirmed move. A server with a lower
-/// count may hold a connection that its client has given up, and so must keep none.
+/// promises the next epoch, so the highest count among those promises covers every confirmed move. A server with a
+/// lower count may hold a connection that its client has given up, and so must keep none.
 struct MoveLedger: Sendable {
     /// The number of moves in this leader's epoch.
     private(set) var count: Int64 = 0

@@ -2,8 +2,8 @@ import ConclaveCore
 import ConclaveServerCore
 import ConclaveStorage
 
-/// Tells the operator what to do, from what a member has and what it has heard. Of the copies of one history, all members
-/// that have heard each other advise keeping the same. Between unrelated histories, the advice never picks one.
+/// Tells the operator what to do, from what a member has and what it has heard. Of the copies of one history, all
+/// members that have heard each other advise keeping the same. Between unrelated histories, the advice never picks one.
 struct RecoveryAdvice {
     /// The first part of a message, which ends with a blank, and the remedy that completes it.
     typealias Verdict = (finding: String, remedy: Remedy)

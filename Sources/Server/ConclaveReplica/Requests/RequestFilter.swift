@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 /// Deals with the requests whose body need not be read: those of unauthenticated clients, heartbeats, late and

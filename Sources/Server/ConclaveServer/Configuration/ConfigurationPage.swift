@@ -74,7 +74,8 @@ package enum ConfigurationPage {
     ]
 
     private static let form = [
-        "", "A program that starts a server itself passes the same keys to `ServerConfiguration.parse(text:file:)`.", "",
+        "", "A program that starts a server itself passes the same keys to `ServerConfiguration.parse(text:file:)`.",
+        "",
         "## Form of the file", "", "| The file | Means |", "|---|---|",
         "| a key twice | The last line wins. |",
         "| `zookeeper.` in front of a key, as Apache's Java properties have it | The same key, unless the file also has the key without the prefix. "

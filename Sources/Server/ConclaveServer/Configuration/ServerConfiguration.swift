@@ -115,8 +115,9 @@ public struct ServerConfiguration: Sendable {
     /// Whether an empty member of an ensemble votes as long as it hears of no server with data. Key `db.autocreate`,
     /// `true`.
     ///
-    /// This is how a new ensemble bootstraps, once all its voters have been heard. With `false`, the server does not vote until it has received the data
-    /// from a leader. A file named `initialize` in its log directory lets it vote in any case.
+    /// This is how a new ensemble bootstraps, once all its voters have been heard. With `false`, the server does not
+    /// vote until it has received the data from a leader. A file named `initialize` in its log directory lets it vote
+    /// in any case.
     package var createsDatabase = true
     /// Selects the error code with which a standalone server refuses a reconfiguration. Key `reconfigEnabled`, `false`.
     package var isReconfigurationEnabled = defaults.reconfigEnabled

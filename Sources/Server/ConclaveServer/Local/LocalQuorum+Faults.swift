@@ -17,7 +17,7 @@ extension LocalQuorum {
     }
 
     /// Kills all servers at once, as a power failure does, but what they have written to their disks stays.
-    package func killAll() async {
+    public func killAll() async {
         await withTaskGroup(of: Void.self) { group in
             // `kill` throws only for an unknown id, and these ids are all known.
             for id in servers { group.addTask { try? await self.kill(id) } }
@@ -32,7 +32,7 @@ extension LocalQuorum {
 
     /// Starts all servers that are down.
     /// - Throws: the ``restart(_:)`` error of the failed server with the lowest id, after all attempts have finished.
-    package func restartAll() async throws(ZooKeeperError) {
+    public func restartAll() async throws(ZooKeeperError) {
         let down = shared.now.members.filter { $0.server == nil }.map(\.id)
         let failures = await withTaskGroup(of: (ServerID, ZooKeeperError?).self) { group in
             for id in down {

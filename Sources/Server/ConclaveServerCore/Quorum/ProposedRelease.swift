@@ -19,7 +19,8 @@ package struct ProposedRelease: Equatable, Sendable {
         var reader = proposal.records
         // A part consists of its type, its length and its record. Most multis fail this test without any allocation.
         guard (try? reader.readInt32()) == 3, let type = try? reader.readInt32(), (try? reader.readInt32()) != nil,
-            let barrier = EarlyRelease.readBarrier(of: OperationCode(rawValue: type), from: &reader), barrier != EarlyRelease.noBarrier
+            let barrier = EarlyRelease.readBarrier(of: OperationCode(rawValue: type), from: &reader),
+            barrier != EarlyRelease.noBarrier
         else { return nil }
         var (paths, acl) = ([NodePath](), [ACL]())
         proposal.forEachRecord { record, recordACL in

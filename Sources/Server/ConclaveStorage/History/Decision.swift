@@ -58,7 +58,8 @@ package struct DecisionTerms: Equatable, Sendable {
     package var deadline: WallTime?
     /// The subtrees whose counters issue unique ids.
     package var idPaths: [NodePath] = []
-    /// Whether the operator was told that the logs are missing. If not, their volume may only be unmounted at the start.
+    /// Whether the operator was told that the logs are missing. If not, their volume may only be unmounted at the
+    /// start.
     package var lacksLogs = false
 
     package init() {}

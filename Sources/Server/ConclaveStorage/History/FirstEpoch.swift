@@ -34,7 +34,8 @@ package enum FirstEpoch {
     package static func clockWarning(at time: WallTime) -> String? {
         let day = CalendarDay(second: time.milliseconds / 1_000)
         guard day.number < Release.day.number || day.date.year > Release.day.date.year + 20 else { return nil }
-        return "check the clock, which shows the year \(day.date.year) to a release of \(Release.date): fencing tokens are "
+        return
+            "check the clock, which shows the year \(day.date.year) to a release of \(Release.date): fencing tokens are "
             + "taken from it, so an early clock can repeat them and a late one leaves them too high for good"
     }
 }

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveWire
 
 /// Moves all files of a history into a numbered folder of `conclave.replaced`, and puts staged files in their place.

@@ -6,7 +6,8 @@ struct Salvage<D: Disk> {
     let directory: DataDirectory
     let options: StorageOptions
 
-    /// Loads the newest intact snapshot and the transactions that can be replayed on top of it, without changing a file.
+    /// Loads the newest intact snapshot and the transactions that can be replayed on top of it, without changing a
+    /// file.
     ///
     /// - Returns: the snapshot, the last zxid, and the time of that transaction if a log holds it; `nil` if
     ///   no snapshot is intact.

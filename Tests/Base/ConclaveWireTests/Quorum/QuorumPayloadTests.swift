@@ -4,8 +4,8 @@ import Testing
 
 /// The payloads in the data field of quorum packets.
 struct QuorumPayloadTests {
-    private func captured(_ type: String, _ direction: String? = nil) throws -> [ConclaveWire.QuorumPacket] {
-        var packets: [ConclaveWire.QuorumPacket] = []
+    private func captured(_ type: String, _ direction: String? = nil) throws -> [ConclaveServerCore.QuorumPacket] {
+        var packets: [ConclaveServerCore.QuorumPacket] = []
         for vector in Vectors.quorumPackets where vector.type == type {
             guard direction == nil || vector.direction == direction else { continue }
             var decoder = QuorumPacketDecoder()

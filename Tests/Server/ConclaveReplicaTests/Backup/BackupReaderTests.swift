@@ -1,6 +1,7 @@
 import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
+import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree

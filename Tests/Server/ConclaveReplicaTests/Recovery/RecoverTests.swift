@@ -5,6 +5,7 @@ import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage
 import ConclaveTree
+import ConclaveWire
 import TestLanes
 import Testing
 

@@ -396,7 +396,8 @@ final class RunningEnsemble {
         case .wipedMajority, .noDataLeft, nil: break
         }
         let hasOldCopy = members.contains { $0.past == .oldCopy && $0.files.id == side.history }
-        // An old copy that has fetched the write, but crashed before it stored the leader's epoch, still votes as before.
+        // An old copy that has fetched the write, but crashed before it stored the leader's epoch, still votes as
+        // before.
         let isKnown = members.contains {
             $0.survivingWrites.has(number) && !$0.files.lacksLogs
                 && ($0.past != .oldCopy || $0.files.epochs[1] >= write.token.epoch)

@@ -68,7 +68,8 @@ struct StoppedEnsemble: Sendable {
         // Elsewhere these shortcuts would only reach deeper states sooner, and multiply the work.
         if step.action == .wipeOthers || step.action == .startMuchLater { return isAged }
         guard members.contains(where: \.isApache), !step.action.isStart else { return true }
-        // Such a member has replaced a disk already. Once emptied, it votes at once, so a second loss could go unnoticed.
+        // Such a member has replaced a disk already. Once emptied, it votes at once, so a second loss could go
+        // unnoticed.
         if members.contains(where: { $0.isApache && $0.isTrial }) { return false }
         return !members[step.member].isApache && [.wipe, .wipeVersion2, .tryAlone].contains(step.action)
     }

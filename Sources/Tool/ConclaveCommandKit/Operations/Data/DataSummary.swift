@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveStorage
 import ConclaveSystem
 import ConclaveWire
@@ -15,7 +16,8 @@ enum DataSummary {
         var rows = [["cluster id", history?.claim.settledID?.description ?? "none"]]
         if let parent = history?.ancestors.last { rows.append(["replaces", "\(parent)"]) }
         if let fork = history?.fork, fork.awaitsQuorum {
-            // The zxid of the new snapshot says nothing about the data, so it must not win a comparison between servers.
+            // The zxid of the new snapshot says nothing about the data, so it must not win a comparison between
+            // servers.
             let time = fork.last.time.map { DateText.zoned($0.milliseconds) } ?? "unknown: no log holds it"
             return rows + [
                 ["recovered", "this server waits for the other members"], ["last zxid", "\(fork.last.zxid)"],

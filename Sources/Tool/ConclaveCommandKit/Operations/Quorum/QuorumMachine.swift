@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSystem
 
 /// An action that ``QuorumMachine`` asks its driver to perform.

@@ -22,7 +22,8 @@ package enum DateText {
     /// Formats local time with milliseconds and the UTC offset, at a fixed width: `2026-11-21T04:03:19.042+01:00`.
     static func zoned(_ milliseconds: Int64) -> String {
         let offsetSeconds = Int64(local(milliseconds).tm_gmtoff)
-        return CalendarDay.isoText(second: second(milliseconds) + offsetSeconds) + fraction(milliseconds) + offset(offsetSeconds)
+        return CalendarDay.isoText(second: second(milliseconds) + offsetSeconds) + fraction(milliseconds)
+            + offset(offsetSeconds)
     }
 
     /// Returns the RFC 3339 text (`2026-11-21T04:03:19+01:00`) and the weekday (`Sat`) in a zone that is
@@ -51,6 +52,7 @@ package enum DateText {
     /// An offset from UTC, such as `+01:00`.
     private static func offset(_ seconds: Int64) -> String {
         let minutes = abs(seconds) / 60
-        return "\(seconds < 0 ? "-" : "+")\(String(100 + minutes / 60).dropFirst()):\(String(100 + minutes % 60).dropFirst())"
+        return
+            "\(seconds < 0 ? "-" : "+")\(String(100 + minutes / 60).dropFirst()):\(String(100 + minutes % 60).dropFirst())"
     }
 }

@@ -12,8 +12,6 @@ struct LeaderAndLearner {
 
     var leader: MachineHarness
     var learner: MachineHarness
-    /// The leader is of an earlier release, and holds its learner's sessions to this limit of its own.
-    var leaderLowersTimeoutsTo: Int32?
     /// How many of the leader's transactions the learner has.
     private var sent = 0
     /// What the learner asked for since the last look.
@@ -83,13 +81,7 @@ struct LeaderAndLearner {
         switch call {
         case .touch(let touch): leader.machine.touched([touch], at: leader.moment)
         case .request(let request, _) where request.operation == .sync: break
-        case .request(var request, let identities):
-            if request.operation == .createSession, let timeout = leaderLowersTimeoutsTo {
-                var body = ByteWriter()
-                body.writeInt32(timeout)
-                request = ForwardedRequest(
-                    session: request.session, cxid: request.cxid, operation: .createSession, body: body.bytes)
-            }
+        case .request(let request, let identities):
             leader.machine.forwarded(
                 request, identities: identities, from: Self.place, at: leader.moment)
         case .revalidate(let session, let timeout, let purpose):

@@ -48,16 +48,6 @@ struct SessionTimeoutTests {
         expectEnd(of: session.session, after: 15_000, at: &pair.leader)
     }
 
-    @Test(
-        "A learner tells the client the lowered session timeout that a leader of an earlier release has logged",
-        arguments: [ServingRole.follower, .observer])
-    func leaderLowers(_ role: ServingRole) throws {
-        var pair = LeaderAndLearner(Self.limit(15_000))
-        pair.serve(as: role)
-        pair.leaderLowersTimeoutsTo = 4_000
-        #expect(try pair.connect(timeout: 15_000).session.timeoutMilliseconds == 4_000)
-    }
-
     // MARK: Returning sessions
 
     @Test(
@@ -143,18 +133,6 @@ struct SessionTimeoutTests {
         pair.leader.send(.create("/e", flags: 1), on: id)
         #expect(pair.leader.machine.tree.sessions[session.session] == nil)
         #expect(try told(session, asking: 15_000, at: &pair.leader) == 4_000)
-    }
-
-    @Test("If the leader lowers the timeout in an upgrade, the client must reconnect before its create is answered")
-    func loweredUpgrade() throws {
-        var pair = LeaderAndLearner(Self.limit(15_000, local: true))
-        pair.leaderLowersTimeoutsTo = 4_000
-        let (id, session) = try pair.connect(timeout: 15_000)
-        pair.learner.send(.create("/e", flags: 1), on: id)
-        pair.settle()
-        #expect(try pair.learner.nextFrame(id) == nil)
-        #expect(pair.learner.closed[id] == .timeoutLowered(session.session, milliseconds: 4_000))
-        #expect(try pair.reattach(session).answer?.timeoutMilliseconds == 4_000)
     }
 }
 

@@ -233,7 +233,7 @@ struct SessionTracker: Sendable {
     }
 
     /// Handles a createSession transaction that has been applied.
-    /// - Parameter timeout: the committed timeout. A leader of an earlier release may have lowered it to its own limit.
+    /// - Parameter timeout: the committed timeout.
     /// - Returns: the slot of the waiting connection on which the session is now established.
     mutating func created(
         _ session: SessionID, timeoutMilliseconds timeout: Int32, for id: ConnectionID?,
@@ -242,11 +242,6 @@ struct SessionTracker: Sendable {
         local.upgraded(session)
         // The client counts the timeout from its connect response, however long the transaction has taken.
         expiry.touch(session, now: connections.now)
-        // Only a reconnect can tell the client that the upgrade lowered its timeout, and it must know that before its
-        // ephemeral create returns.
-        if let slot = connections.slot(of: session), connections[slot].sessionTimeoutMilliseconds > timeout {
-            connections.close(slot, .timeoutLowered(session, milliseconds: timeout))
-        }
         guard let id = id ?? joining.removeValue(forKey: session), let slot = connections.slot(of: id),
             connections[slot].phase == .creating(session)
         else { return nil }
@@ -406,8 +401,8 @@ struct SessionTracker: Sendable {
         return true
     }
 
-    /// Restarts a session's timeout without moving the session. The leader does this when it sends a positive reply that
-    /// has had to wait, because the Java client, the C client and kazoo count the timeout from the reply.
+    /// Restarts a session's timeout without moving the session. The leader does this when it sends a positive reply
+    /// that has had to wait, because the Java client, the C client and kazoo count the timeout from the reply.
     /// - Returns: whether the timeout has restarted.
     mutating func renew(
         _ session: SessionID, purpose: RevalidationRequest.Purpose, now: Instant, _ pipeline: CommitPipeline

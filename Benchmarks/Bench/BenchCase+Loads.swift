@@ -1,5 +1,6 @@
 import BenchmarkKit
 import ConclaveCore
+import ConclaveServerCore
 import ConclaveSystem
 
 /// Raw requests: every workload of the catalogue.

@@ -1,5 +1,6 @@
 import BenchmarkKit
 import ConclaveCore
+import ConclaveServerCore
 import Foundation
 
 /// Cases that measure how many bytes a write leaves on the disk.

@@ -1,6 +1,7 @@
 import BenchmarkKit
 import ConclaveArguments
 import ConclaveCore
+import ConclaveServerCore
 import Foundation
 
 /// `conclave-load`: drives any server that speaks ZooKeeper's client protocol.

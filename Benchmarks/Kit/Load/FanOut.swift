@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveServerCore
 import ConclaveSystem
+import ConclaveWire
 
 /// Measures the time from one write until the last of many connections that watch the node has received its event.
 struct FanOut {

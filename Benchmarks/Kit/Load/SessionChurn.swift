@@ -1,6 +1,7 @@
 import ConclaveCore
 import ConclaveServerCore
 import ConclaveSystem
+import ConclaveWire
 
 /// Opens and closes sessions, `atOnce` of them at a time. Each goes through connect, ConnectRequest, response,
 /// closeSession, reply and close.

@@ -1,5 +1,6 @@
 public import ConclaveClient
-public import ConclaveCore
+import ConclaveCore
+public import ConclaveServerCore
 
 /// The optional settings of `withEmbeddedEnsemble`.
 public struct EmbeddedEnsembleOptions: Sendable {

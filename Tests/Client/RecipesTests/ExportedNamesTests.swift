@@ -8,7 +8,7 @@ import Testing
 struct ExportedNamesTests {
     static let types: [Any.Type] = [
         ACL.self, ClientCall.self, ClientEvent.self, (any ClientInstruments).self, EventLevel.self,
-        JoinedInstruments.self, RecipeEvent.self, RecipeStep.self, ServerEvent.self, CacheChange.self,
+        JoinedInstruments.self, RecipeEvent.self, RecipeStep.self, CacheChange.self,
         CacheChanges.self, CacheLimits.self, CacheStatus.self,
         CachedNode.self,
         Children.self, ChildrenCache.self, Command.self, CommandChannel.self, CommandOutcome.self,
@@ -17,7 +17,7 @@ struct ExportedNamesTests {
         ConfigurationSnapshot.self, LiveConfiguration<String>.self,
         (any ConfigurationValue).self, Contender.self, Contenders.self,
         CountBarrier.self, CountDownLatch.self, CreateMode.self, CreatedNode.self, Credential.self,
-        DelayQueue<String>.self, DigestAlgorithm.self, DistributedLock.self, DistributedQueue<String>.self,
+        DelayQueue<String>.self, DistributedLock.self, DistributedQueue<String>.self,
         DistributedSemaphore.self, DoubleBarrier.self, DoubleBarrierMember.self, EnsembleClient.self,
         FenceGuard.self, FencingToken.self, Gate.self, Group.self, GroupChange.self, GroupMember.self,
         HeartbeatMonitor.self, HeartbeatReport.self, HoldEnd.self, HoldLoss.self, Identity.self,
@@ -28,7 +28,7 @@ struct ExportedNamesTests {
         QueueDelivery<String>.self, QueueEntry.self, (any QueueItem).self, QueueLayout.self, QueuePosition.self,
         ReadConsistency.self, ReadOperation.self, ReadResult.self, ReadWriteLock.self, RestartPolicy.self,
         RetryPauses.self, Role.self,
-        Sequencer.self, SequentialIDs.self, ServerID.self, ServiceDirectory<[String: String]>.self,
+        Sequencer.self, SequentialIDs.self, ServiceDirectory<[String: String]>.self,
         ServiceInstance<[String: String]>.self, ServicePicker<[String: String]>.self,
         ServiceRegistration<[String: String]>.self, Services<[String: String]>.self, SessionID.self,
         (any SessionSource).self, SessionState.self, SessionStates.self, SessionTicket.self, ShareAssignment.self,

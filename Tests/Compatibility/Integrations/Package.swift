@@ -37,6 +37,7 @@ let package = Package(
             name: "Worker",
             dependencies: [
                 .product(name: "Recipes", package: "conclave"),
+                .product(name: "ConclaveServer", package: "conclave"),
                 .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "Logging", package: "swift-log"),

@@ -1,5 +1,6 @@
 import BenchmarkKit
 import ConclaveCore
+import ConclaveServerCore
 import Testing
 
 @Suite("Counting the rate of a recipe")

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import Recipes
 
 /// A change has one decision, which every participant follows. It is committed only if all participants have prepared,

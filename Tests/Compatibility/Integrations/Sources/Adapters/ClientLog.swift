@@ -22,13 +22,6 @@ nonisolated struct ClientLog: ClientInstruments {
     }
 }
 
-nonisolated extension Logger {
-    /// The log of a server inside the process: `configuration.onEvent = logger.log`.
-    func log(_ event: ServerEvent) {
-        log(level: Level(event.level), "\(event)", metadata: ["event": "\(event.kind.rawValue)"])
-    }
-}
-
 nonisolated extension Logger.Level {
     init(_ level: EventLevel) { self = Self(rawValue: level.rawValue) ?? .info }
 }

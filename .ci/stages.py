@@ -16,7 +16,7 @@ TYPED_PYTHON = (".ci/{debian-swift,first-lock,manual_checks,platforms,platform_c
                 ".ci/{outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,kept_connections,old_followers,reconnections,setting_trials,silent_server,"
-               "fencing,histories,identities,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
+               "fencing,histories,identities,judges,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*,goals,relay,traits}.py "
                "Tests/Interop/interop/{deployments,embedded,load,production,recovery,stability,takeovers}")
 SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "

@@ -19,7 +19,7 @@ MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "pe
            "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
            "tls", "logins", "reconnections", "endings", "old_followers", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",
-           "failover", "kept_connections", "silent_server", "setting_trials", "differential", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
+           "failover", "kept_connections", "silent_server", "setting_trials", "differential", "judges", "locks", "elections", "fencing", "semaphores", "mixed", "migration", "swift_client", "naming", "groups",
            "gathering", "duties", "streams", "cron", "configuration", "names", "wide", "admin", "console", "backups",
            "deployments.checks",
            "metric_causes", "alerts", "recipe_views", "databases", "engines",

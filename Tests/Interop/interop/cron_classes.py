@@ -1,4 +1,4 @@
-"""Where Conclave and cronsim differ on purpose. The manual's page on cron schedules names each class.
+"""Where Conclave and cronsim differ on purpose. Tests/Interop/README.md names each class.
 
 No class excuses a wrong time. For a spelling, cronsim gets the same in other words and must give our times. For a change of
 the clocks, cronsim says what the clocks must show, the manual's rule makes moments of that, and each time that only one side
@@ -133,11 +133,18 @@ def has_long_step(case):
                for item, field in items_of(case.expression))
 
 
+def never_comes_in_range_of_one(case):
+    respelled = each_item(without_range_of_one)(case.expression)
+    return respelled.split() != case.expression.lower().split() and not referee(case._replace(expression=respelled))
+
+
 REFUSALS = {
     "only cronsim takes LW, the last working day": lambda case: ("lw", DAY) in items_of(case.expression),
     "only cronsim takes a step that is longer than its field": has_long_step,
     "only cronsim takes both a day and a weekday with seconds": has_day_and_weekday,
     "only cronsim takes a day that never comes, and gives no time": lambda case: referee(case) == [],
+    "a range of one value with a step leaves a day that never comes: cronsim goes on to the end of the field":
+        never_comes_in_range_of_one,
 }
 
 
@@ -168,6 +175,15 @@ def by_the_manual(case):
     return moments
 
 
+def steps_over_first_hour(case, change):
+    """Whether cronsim jumps to the midnight that the clocks leave out, and then adds an hour to reach the next hour.
+
+    It jumps only from a day on which nothing is due, and adds the hour only if nothing is due in the hour of midnight.
+    """
+    timetable, eve = simulate(case.expression, local(change, "UTC")), local(change - 1, case.zone).date()
+    return 0 not in timetable.hours and not (eve.month in timetable.months and timetable.match_day(eve))
+
+
 def class_of_time(case, moment, is_ours):
     """Why only one side has this time; None if there is no good reason."""
     if is_fixed(case) and not has_seconds(case):
@@ -181,6 +197,8 @@ def class_of_time(case, moment, is_ours):
             return "a fixed time with seconds: cronsim leaves it out or repeats it when the clocks change"
         if not is_ours and not shown and moment == change and shift > 0:
             return "the clocks leave out midnight: cronsim gives it all the same"
+        if is_ours and not shown and shift == 3_600 and moment < change + shift and steps_over_first_hour(case, change):
+            return "the clocks leave out midnight: cronsim steps over the first hour of that day"
         if is_ours and (shift % 3_600 or shown % 3_600):
             return "the clocks change by half an hour or within an hour: cronsim steps over times of that day"
     return None

@@ -8,7 +8,7 @@ zxid before. What may differ nevertheless stands in `tolerated.py`, each entry w
 from . import generator, harness
 from .harness import *
 from .jute import *
-from .tolerated import UNDECODED, both_replied, tolerated_table
+from .tolerated import UNDECODED, both_replied, ending_quotas, tolerated_table
 
 
 class Side:
@@ -293,6 +293,28 @@ class Differential:
         request = generator.Request(slot, AUTH, body, f"{scheme} {credential!r}", xid=-4)
         return self.call(request)
 
+    def close_session(self, slot):
+        _, (ephemerals,) = self.sides[0].connections[slot].ask(GET_EPHEMERALS, string_("/"))
+        before = self.trees()[0] if ending_quotas(ephemerals) else None
+        self.call(generator.Request(slot, CLOSE_SESSION, b"", "close"))
+        for side in self.sides:
+            side.drop(slot)
+        if before:
+            self.level_usage({path: before[path][1].length for path in ephemerals})
+
+    def level_usage(self, sizes):
+        """Compares the usage of all quotas after some have ended with a session, and makes it equal for the later steps."""
+        apache, ours = self.trees()
+        for path in sorted(apache.keys() & ours.keys()):
+            if path.endswith("/zookeeper_stats") and apache[path] != ours[path]:
+                request = generator.Request(-1, "usage", sizes, path)
+                self.compare(request, apache[path], ours[path], "usage after a session's end")
+                for side in self.sides:
+                    connection = open_session(side.server.port, super_user=True)
+                    expect_equal(connection.call(SET_DATA, set_data_(path, apache[path][0])).error, 0, f"writing {path}")
+                    connection.close_session()
+                self.look(request)
+
     def session_step(self):
         """Something that happens to a connection or a session rather than to a node."""
         slot = self.random.randrange(self.slots)
@@ -310,9 +332,7 @@ class Differential:
             return
         self.lost[slot] = current
         if r < 0.2:
-            self.call(generator.Request(slot, CLOSE_SESSION, b"", "close"))
-            for side in self.sides:
-                side.drop(slot)
+            self.close_session(slot)
             if self.random.random() < 0.3:
                 self.connect(slot, session=current, timeout=300_000)
         elif r < 0.45:

@@ -13,8 +13,6 @@ from .jute import *
 from .tolerated import excuse
 from .traits import Trait, having
 
-MAXIMUM_FRAME = 1_048_575
-
 
 class Prober(threading.Thread):
     """A well-behaved client: sets and reads one node, notes the longest wait and the first trouble."""

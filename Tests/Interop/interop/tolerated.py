@@ -1,5 +1,8 @@
 """Differences between Apache's server and ours that are no faults, each with its reason."""
 
+import re
+import struct
+
 from .jute import *
 
 
@@ -44,6 +47,43 @@ def fails_before_null_acl(request, results):
     """Whether a multi was rolled back because of an operation that precedes its first null ACL."""
     earlier = request.text.partition("acl None")[0].count("; ")
     return all(result[0] == -1 for result in results) and any(result[1] != 0 for result in results[:earlier])
+
+
+def oversized_refusal(size):
+    """The body with which ours refuses a transaction: one failed result, the end mark, the frame's size and the limit."""
+    return struct.pack(">i?iii?iii", -1, False, -8, -8, -1, True, -1, size, MAXIMUM_FRAME)
+
+
+def refuses_oversized(request, apache, ours):
+    size, xid = 8 + len(request.body), "its xid" if request.xid is None else request.xid
+    return (size > MAXIMUM_FRAME and apache == ("closed",)
+            and ours[:2] + ours[3:] == ("reply", xid, -8, (("body", oversized_refusal(size)),)))
+
+
+def is_within(path, top):
+    return (path + "/").startswith(top + "/")
+
+
+def ending_quotas(ephemerals):
+    """The paths whose quotas end with a session that has these ephemeral nodes."""
+    return [found[1] for path in ephemerals if (found := re.fullmatch("/zookeeper/quota(/.+)/zookeeper_limits", path))]
+
+
+def counts_in_other_order(request, apache, ours):
+    """Whether two entries of a usage node differ only by nodes that one server has deleted before their quota's limits.
+
+    The request's text is the usage node's path, and its body has the size of each ephemeral node of the ended session.
+    A node that is deleted after the limits counts against the next quota above them.
+    """
+    quota = request.text.removeprefix("/zookeeper/quota").removesuffix("/zookeeper_stats")
+    ended = [path for path in ending_quotas(request.body) if is_within(path, quota)]
+    possible = {(0, 0)}
+    for path, size in request.body.items():
+        if any(is_within(path, top) for top in ended):
+            possible = {(count + sign, total + sign * size) for count, total in possible for sign in (-1, 0, 1)}
+    theirs, own = (re.fullmatch(rb"count=(-?\d+),bytes=(-?\d+)(.*)", entry[0]) for entry in (apache, ours))
+    return bool(theirs and own and (int(theirs[1]) - int(own[1]), int(theirs[2]) - int(own[2])) in possible
+                and (theirs[3], apache[1]._replace(length=len(ours[0])), apache[2]) == (own[3], ours[1], ours[2]))
 
 
 # Each: reason, predicate(request, what Apache answered, what ours answered) -> bool. Outcomes are normalised:
@@ -105,6 +145,11 @@ def tolerated_table():
         Tolerated("3.8.0 sometimes leaves a connection open after it refused an unknown operation or closed the session; "
                   "ours must close it",
                   lambda request, apache, ours: apache == ("closed", False) and ours == ("closed", True)),
+        Tolerated("Apache's servers close the connection at a frame above jute.maxbuffer; ours refuses the request",
+                  lambda request, apache, ours: request.operation == MULTI and refuses_oversized(request, apache, ours)),
+        Tolerated("a quota's usage depends on the order in which a session's ephemeral limits and other nodes are deleted; "
+                  "Apache's order is that of a hash set",
+                  lambda request, apache, ours: request.operation == "usage" and counts_in_other_order(request, apache, ours)),
     ]
 
 

@@ -76,7 +76,7 @@ STAGES = [
         "python3 -B .ci/test_stage_runner.py",
     ]),
     Stage("pages", "quick", "the links, tables, questions, messages, figures and lengths of the documents", [
-        ".ci/manual links tables questions messages figures lengths selftest",
+        ".ci/manual links tables questions messages figures lengths versions selftest",
     ]),
     Stage("format", "quick", "the formatting of all Swift files", [
         "swift format lint -s -r -p --configuration .swift-format Sources Recipes Benchmarks Tests Package.swift",
@@ -86,7 +86,7 @@ STAGES = [
     ]),
     Stage("demo", "quick", "the README's demo", ["swift run --skip-build conclave demo"], needs=["build"]),
     Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
-        "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples docc tool",
+        "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples released docc tool",
     ], needs=["build"]),
     Stage("tests", "quick", "all Swift tests, as the README runs them", [
         ("timeout --kill-after=10 1200 swift test --event-stream-output-path .build/tests.jsonl || "

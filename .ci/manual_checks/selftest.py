@@ -3,7 +3,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from . import lengths, markdown, paths, questions, quotations
+from . import lengths, markdown, paths, questions, quotations, released
 
 Check = Callable[[Path], list[str]]
 
@@ -27,6 +27,9 @@ SOUND = {
     "Sources/alerts.yml": "description: See docs/A.md#b-c.\n",
     "Sources/A.swift": 'log("disk \\(name) is full")\n',
     "Recipes/B.swift": "/// Unlike a Gate.\nstruct MultiLock {}\nstruct Gate {}\n",
+    "CONTRIBUTING.md": "# Contributing\n\n### Data formats\n\n0.1.0, cdefad8\n\n### Other\n\n0.4.0, 10.0.1.0, 0.1.0.7\n",
+    released.UPGRADING: "# Upgrading\n\n[Manual](../README.md)\n\n1. Rename\n   `gone`.\n",
+    released.BREAKS: '[[break]]\nstep = "Rename `gone`"\nold = "gone()"\nnew = "present()"\n',
 }
 
 
@@ -37,6 +40,13 @@ def search(root: Path) -> list[str]:
 def click(root: Path) -> list[str]:
     return questions.check_clicks(root, {"What is B?": "A.md#b-c"})
 
+
+def upgrade(root: Path) -> list[str]:
+    manual = {released.STAND_INS: "", "A.md": "gone()", "B.md": "kept()"}
+    return released.check_examples(root, manual, lambda texts: "error\n" * any("gone" in text for text in texts.values()))
+
+
+NEEDLESS_BREAK = '[[break]]\nstep = "Rename"\nold = "{}"\nnew = "other()"\n[[break]]'
 
 # The check, a file, a text in it, what replaces that text, and a part of the complaint.
 MISTAKES: list[tuple[Check, str, str, str, str]] = [
@@ -72,6 +82,14 @@ MISTAKES: list[tuple[Check, str, str, str, str]] = [
     (quotations.check_names, "Recipes/B.swift", "struct Gate {}", "", "the name Gate"),
     (quotations.check_figures, "docs/reference/Performance.md", "13.4", "113.4", "does not have 13.4 ms"),
     (quotations.check_figures, "README.md", "Measured", "Guessed", "no table"),
+    (released.check_versions, "docs/B.md", "# B", "Since 0.3.0.", "names 0.3.0"),
+    (released.check_versions, "Tests/README.md", "Tests", "a745ac62", "names a745ac6"),
+    (released.check_versions, "CONTRIBUTING.md", "0.4.0", "0.2.0", "names 0.2.0"),
+    (released.check_versions, released.UPGRADING, "Rename", "From 0.1.0, rename", "names 0.1.0"),
+    (upgrade, released.UPGRADING, "Rename", "Keep", "has no step"),
+    (upgrade, released.BREAKS, "gone()", "went()", "do not compile"),
+    (upgrade, released.BREAKS, "[[break]]", NEEDLESS_BREAK.format("kept()"), "compile without replacing 'kept()'"),
+    (upgrade, released.BREAKS, "[[break]]", NEEDLESS_BREAK.format("absent()"), "compile without replacing 'absent()'"),
 ]
 
 

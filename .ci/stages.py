@@ -1,11 +1,13 @@
 """The stages of `.ci/run`, in the order in which they run: cheap ones first, and each after the builds that it needs.
 
-A check belongs to `deep` if it is slow or draws fresh seeds. In a command, $SEED is the fresh seed.
+A check that is slow or draws fresh seeds belongs to `deep` if a change of behaviour can break it. It belongs to
+`pre-release` if it tries a package, a platform or other software. In a command, $SEED is the fresh seed.
 """
 import os
 import sys
 from pathlib import Path
 
+from manual_checks.released import LAST_RELEASE
 from stage_runner.command_line import main
 from stage_runner.stage import Stage
 
@@ -16,7 +18,7 @@ TYPED_PYTHON = (".ci/{debian-swift,first-lock,manual_checks,platforms,platform_c
                 ".ci/{outside,same-traces,steady-tests} Benchmarks/{build-times,recipe_tools}")
 TEST_PYTHON = (".ci/test_stage_runner.py Tests/Interop/interop/{alert*,prometheus,authority,console_*,cron*,earlier,elections,"
                "endings,kept_connections,old_followers,reconnections,setting_trials,silent_server,"
-               "fencing,histories,identities,judges,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
+               "fencing,identities,judges,kube_*,metric_*,ports,processors,recipe_*,referee*,rolling,rotation,secure_ensemble,"
                "service,statefulset,streams*,goals,relay,traits}.py "
                "Tests/Interop/interop/{deployments,embedded,load,production,recovery,stability,takeovers}")
 SHELL = (".ci/{fast-malloc,linter,packaged-tool,run,test,unusual-machine} Tests/Fuzz/run Sources/Deployment/health-check "
@@ -57,14 +59,14 @@ SWEEPS = {
     "--refusals --profile faults": 50,
     "--plain-locks --recipes lock,readWrite,election,semaphore": 50,
 }
-#: Each sweep's seeds are divided into this many parts. The gate runs the first part, and `deep` runs the others.
+#: The gate runs one of this many parts of each sweep, on fixed seeds. `deep` runs each whole sweep on fresh seeds.
 SWEEP_PARTS = 5
 # `sync` writes out what the builds have left in the page cache, because the servers' own syncs would wait behind it.
 INTEROP = "sync; CONCLAVE=$PWD/.build/release/conclave INTEROP_SWIFT_OPTIONS=--skip-build"
 
-#: The checks beside the last release compare with an optimised build of this commit, which is made in this folder.
-LAST_RELEASE = "a254101d"
+#: The checks beside the last release use an optimised build of it, which is made in this folder.
 LAST_RELEASE_FOLDER = f".build/optimised-{LAST_RELEASE}"
+BESIDE_LAST_RELEASE = f"{INTEROP} INTEROP_BEFORE=$PWD/{LAST_RELEASE_FOLDER}/.build/release"
 
 STAGES = [
     Stage("scripts", "quick", "the linters of Python, shell, the workflow and the console, and the tests of this runner", [
@@ -75,7 +77,7 @@ STAGES = [
         "cd Sources/Server/CConclaveConsole/Page; ../../../../.ci/linter biome lint --error-on-warnings",
         "python3 -B .ci/test_stage_runner.py",
     ]),
-    Stage("pages", "quick", "the links, tables, questions, messages, figures and lengths of the documents", [
+    Stage("pages", "quick", "the links, tables, questions, messages, figures, lengths and versions of the documents", [
         ".ci/manual links tables questions messages figures lengths versions selftest",
     ]),
     Stage("format", "quick", "the formatting of all Swift files", [
@@ -85,7 +87,7 @@ STAGES = [
         ".ci/fast-malloc swift build --build-tests --explicit-target-dependency-import-check error",
     ]),
     Stage("demo", "quick", "the README's demo", ["swift run --skip-build conclave demo"], needs=["build"]),
-    Stage("manual", "quick", "the manual's examples compile, DocC resolves its links, the tool's page is current", [
+    Stage("manual", "quick", "the examples of this manual and the last release's, DocC's links and the tool's page", [
         "CONCLAVE=$PWD/.build/debug/conclave .ci/manual examples released docc tool",
     ], needs=["build"]),
     Stage("tests", "quick", "all Swift tests, as the README runs them", [
@@ -139,14 +141,6 @@ STAGES = [
         f"{INTEROP} Tests/Interop/run --jobs 3 --part fast",
     ], needs=["build", "release"], limit_minutes=45),
 
-    Stage("integrations", "deep", "services that use Hummingbird, swift-log, swift-service-lifecycle and other packages", [
-        "test -e /usr/include/sqlite3.h || { apt-get -qq update && apt-get -qq install libsqlite3-dev; }",
-        # The package shares this one's build folder, where the modules that it needs are already compiled. SwiftPM
-        # would take the other package's build plan for its own, so none may be left, before or after.
-        ("trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; export CONCLAVE_HUMMINGBIRD=1; "
-         f".ci/fast-malloc swift build --build-tests {INTEGRATIONS}; swift test --skip-build {INTEGRATIONS}; "
-         f"CONCLAVE_MAIN_ACTOR=1 .ci/fast-malloc swift build {INTEGRATIONS}"),
-    ], needs=["build"]),
     Stage("service-bugs", "deep", "a user's test finds the bugs planted in a service, and accepts the correct service", [
         f"{PLANTED_SERVICE}/rates",
         f"{PLANTED_SERVICE}/correct",
@@ -186,25 +180,10 @@ STAGES = [
         "Benchmarks/leadership hangs -n 3",
         "Benchmarks/leadership steady -s 60",
     ], needs=["release"]),
-    Stage("alerts", "deep", "promtool tests every alert rule, and Prometheus discovers the pods in Kubernetes", [
-        f"{INTEROP} Tests/Interop/run --jobs 2 alerts-rules alerts-discovery",
-    ], needs=["release"]),
     Stage("fresh-seeds", "deep", "simulations and generated inputs on seeds that no earlier run has tried", [
-        *(f"{SIMULATE} {options} --first $SEED --seeds {seeds // SWEEP_PARTS}" for options, seeds in SWEEPS.items()),
+        *(f"{SIMULATE} {options} --first $SEED --seeds {seeds}" for options, seeds in SWEEPS.items()),
         f"{INTEROP} INTEROP_SEEDS=$SEED INTEROP_SEED=$SEED Tests/Interop/run --jobs 3 frames cron referee",
-    ], needs=["release"]),
-    Stage("unusual-machine", "deep", "the tests, the demo and the benchmark in odd surroundings, with a Mac's traits", [
-        ".ci/unusual-machine",
-        ".ci/unusual-machine kqueue",
-        ".ci/unusual-machine demo",
-        "CONCLAVE_BUILD_ONLY=conclave-bench .ci/fast-malloc swift build -c release -debug-info-format none",
-        ".ci/unusual-machine benchmark",
-        ".ci/unusual-machine busy-benchmark",
-    ], needs=["build", "release"], limit_minutes=45),
-    Stage("swift-build", "deep", "the README's demo and all Swift tests with Swift Build, which is Xcode's engine", [
-        f"{SWIFT_BUILD.format('run')} conclave demo",
-        SWIFT_BUILD.format("test"),
-    ], limit_minutes=60),
+    ], needs=["release"], limit_minutes=60),
     Stage("sanitizer", "deep", "scopes in actors and with values that are not Sendable, under the thread sanitizer", [
         # Under the sanitizer, Swift's backtracer hangs after a crash.
         ("SWIFT_BACKTRACE=enable=no TSAN_OPTIONS=halt_on_error=1 "
@@ -219,75 +198,99 @@ STAGES = [
          # These tests ask the C library for the size of its heap, which the sanitizer replaces.
          "--skip 'ManyWaitersTests/(lock|writers|semaphore)'"),
     ], limit_minutes=60),
-    Stage("platforms", "deep", "type-checks for macOS and musl, and a build as a dependency", [
-        ".ci/fast-malloc .ci/platforms",
-    ]),
-    Stage("outside", "deep", "the README's service and the TLS example run, built from a git URL and from the archive", [
-        "CONCLAVE=$PWD/.build/release/conclave .ci/fast-malloc .ci/outside",
-    ], needs=["release"], limit_minutes=30),
-    Stage("oldest-swift", "deep", "the build, all Swift tests and the first program with Swift 6.2", [
-        ".ci/debian-swift x86-64",
-    ], limit_minutes=45),
-    Stage("arm64", "deep", "the demo, five modules' tests and a mixed ensemble on an emulated arm64 processor", [
-        ".ci/debian-swift arm64",
-        f"{INTEROP} Tests/Interop/run arm64",
-    ], needs=["release"], limit_minutes=90),
-    Stage("image", "deep", "buildah builds the Dockerfile, and Docker runs the image and the Compose file", [
-        "Tests/Deployment/run image",
-    ], limit_minutes=75),
-    Stage("systemd", "deep", "apt installs the Debian package, and systemd starts, reloads, kills and stops its service", [
-        "OBJECTS=.build/release/conclave.product/Objects.LinkFileList Tests/Deployment/run systemd",
-    ], needs=["release"], limit_minutes=60),
     Stage("stability", "deep", "slow links, load and CPU limits cause no election; a leader fails in every phase", [
         f"{INTEROP} Tests/Interop/run stability",
     ], needs=["release"]),
     Stage("slow-disks", "deep", "slow disks on all servers cost no lock, and no more elections than Apache has", [
         f"{INTEROP} Tests/Interop/run slow-disks",
     ], needs=["release"]),
-    Stage("kubernetes", "deep", "the manifests and the manual's procedures, with the real API server and controllers", [
-        f"{INTEROP} Tests/Interop/run --jobs 2 kube",
-    ], needs=["release"]),
     Stage("members", "deep", "rollouts of embedded members are rolled back, killed, and run by Kubernetes", [
         f"{INTEROP} Tests/Interop/run members-rollback members-kills members-statefulset",
-    ], needs=["release"]),
-    Stage("more-seeds", "deep", "simulations on the fixed seeds that follow those of the gate", [
-        f"{SIMULATE} {options} --first {seeds // SWEEP_PARTS + 1} --seeds {seeds - seeds // SWEEP_PARTS}"
-        for options, seeds in SWEEPS.items()
     ], needs=["release"]),
     Stage("operator-steps", "deep", "every sequence of up to four operator steps on three members keeps its promises", [
         f"{SIMULATE} --operator --enumerate 4",
     ], needs=["release"], limit_minutes=45),
-    Stage("interop-slow", "deep", "the checks with real processes that take longest, and those beside earlier releases", [
-        # In a shallow clone, the checks beside earlier releases would be skipped and the stage would pass.
-        "git cat-file -e 272c13c || { echo 'This stage needs the history: run git fetch --unshallow.'; exit 1; }",
+    Stage("interop-slow", "deep", "the checks with real processes that take longest", [
         f"{INTEROP} Tests/Interop/run --jobs 2 --part slow",
     ], needs=["build", "release"], limit_minutes=45),
     Stage("mixed-ensembles", "deep", "further ensembles with Apache's servers survive partitions, kills and restarts", [
         (f"{INTEROP} Tests/Interop/run --no-skips --jobs 3 partition quorum failover tls-mixed-rolling sasl-mixed-rolling "
          "modes-readonly admin-apache backup-quorum-apache mirror-apache"),
     ], needs=["release"], limit_minutes=45),
-    Stage("logins", "deep", "clients log in through a real Kerberos KDC, and kazoo's tests of TLS and SASL pass", [
-        f"{INTEROP} Tests/Interop/run --no-skips --jobs 2 kerberos suite-kazoo",
-    ], needs=["build", "release"]),
-    Stage("console", "deep", "a browser opens every view of the console, and other sites cannot use it", [
-        f"{INTEROP} Tests/Interop/run --no-skips console-views console-foreign",
-    ], needs=["release"]),
     Stage("large", "deep", "a million nodes delay no client, and 10,000 clients with TLS return at once", [
         f"{INTEROP} Tests/Interop/run --no-skips wide admin-large recipes-million search-million hostile-tls-rush",
     ], needs=["release"]),
     Stage("endurance", "deep", "a disk stalls for a minute, a member restarts 500 times, and no alert fires needlessly", [
         f"{INTEROP} Tests/Interop/run --no-skips peers-disk-minute restarts-500 alerts-ten-minutes",
     ], needs=["release"], limit_minutes=60),
-    Stage("applications", "deep", "ClickHouse, Patroni, Spark, Flink and Hadoop keep working while servers are killed", [
+    Stage("last-build", "deep", "the optimised build of the last release, from the git history", [
+        (f"git cat-file -e {LAST_RELEASE} || {{ echo 'This stage needs the history: git fetch --unshallow'; exit 1; }}; "
+         f"mkdir -p {LAST_RELEASE_FOLDER}; git archive {LAST_RELEASE} | tar -x -C {LAST_RELEASE_FOLDER}; "
+         "CONCLAVE_BUILD_ONLY=conclave,recipe-load,interop-holder,embedded-replica "
+         f".ci/fast-malloc swift build -c release -debug-info-format none --package-path {LAST_RELEASE_FOLDER}"),
+    ]),
+    Stage("upgrade", "deep", "rolling upgrades from the last release, and recipes that both releases share", [
+        f"{BESIDE_LAST_RELEASE} Tests/Interop/run --no-skips earlier",
+    ], needs=["release", "last-build"]),
+    Stage("last-release", "deep", "this build fails over as fast as the last release, and keeps up with it in overload", [
+        f"{BESIDE_LAST_RELEASE} Tests/Interop/run --no-skips before",
+    ], needs=["release", "last-build"], limit_minutes=60),
+
+    Stage("integrations", "pre-release", "services that use Hummingbird, swift-log, swift-service-lifecycle and other packages", [
+        "test -e /usr/include/sqlite3.h || { apt-get -qq update && apt-get -qq install libsqlite3-dev; }",
+        # The package shares this one's build folder, where the modules that it needs are already compiled. SwiftPM
+        # would take the other package's build plan for its own, so none may be left, before or after.
+        ("trap 'rm -f .build/debug.yaml' EXIT; rm -f .build/debug.yaml; export CONCLAVE_HUMMINGBIRD=1; "
+         f".ci/fast-malloc swift build --build-tests {INTEGRATIONS}; swift test --skip-build {INTEGRATIONS}; "
+         f"CONCLAVE_MAIN_ACTOR=1 .ci/fast-malloc swift build {INTEGRATIONS}"),
+    ], needs=["build"]),
+    Stage("alerts", "pre-release", "promtool tests every alert rule, and Prometheus discovers the pods in Kubernetes", [
+        f"{INTEROP} Tests/Interop/run --jobs 2 alerts-rules alerts-discovery",
+    ], needs=["release"]),
+    Stage("unusual-machine", "pre-release", "the tests, the demo and the benchmark in odd surroundings, with a Mac's traits", [
+        ".ci/unusual-machine",
+        ".ci/unusual-machine kqueue",
+        ".ci/unusual-machine demo",
+        "CONCLAVE_BUILD_ONLY=conclave-bench .ci/fast-malloc swift build -c release -debug-info-format none",
+        ".ci/unusual-machine benchmark",
+        ".ci/unusual-machine busy-benchmark",
+    ], needs=["build", "release"], limit_minutes=45),
+    Stage("swift-build", "pre-release", "the README's demo and all Swift tests with Swift Build, which is Xcode's engine", [
+        f"{SWIFT_BUILD.format('run')} conclave demo",
+        SWIFT_BUILD.format("test"),
+    ], limit_minutes=60),
+    Stage("platforms", "pre-release", "type-checks for macOS and musl, and a build as a dependency", [
+        ".ci/fast-malloc .ci/platforms",
+    ]),
+    Stage("outside", "pre-release", "the README's service and the TLS example run, built from a git URL and from the archive", [
+        "CONCLAVE=$PWD/.build/release/conclave .ci/fast-malloc .ci/outside",
+    ], needs=["release"], limit_minutes=30),
+    Stage("oldest-swift", "pre-release", "the build, all Swift tests and the first program with Swift 6.2", [
+        ".ci/debian-swift x86-64",
+    ], limit_minutes=45),
+    Stage("arm64", "pre-release", "the demo, five modules' tests and a mixed ensemble on an emulated arm64 processor", [
+        ".ci/debian-swift arm64",
+        f"{INTEROP} Tests/Interop/run arm64",
+    ], needs=["release"], limit_minutes=90),
+    Stage("image", "pre-release", "buildah builds the Dockerfile, and Docker runs the image and the Compose file", [
+        "Tests/Deployment/run image",
+    ], limit_minutes=75),
+    Stage("systemd", "pre-release", "apt installs the Debian package, and systemd starts, reloads, kills and stops its service", [
+        "OBJECTS=.build/release/conclave.product/Objects.LinkFileList Tests/Deployment/run systemd",
+    ], needs=["release"], limit_minutes=60),
+    Stage("kubernetes", "pre-release", "the manifests and the manual's procedures, with the real API server and controllers", [
+        f"{INTEROP} Tests/Interop/run --jobs 2 kube",
+    ], needs=["release"]),
+    Stage("logins", "pre-release", "clients log in through a real Kerberos KDC, and kazoo's tests of TLS and SASL pass", [
+        f"{INTEROP} Tests/Interop/run --no-skips --jobs 2 kerberos suite-kazoo",
+    ], needs=["build", "release"]),
+    Stage("console", "pre-release", "a browser opens every view of the console, and other sites cannot use it", [
+        f"{INTEROP} Tests/Interop/run --no-skips console-views console-foreign",
+    ], needs=["release"]),
+    Stage("applications", "pre-release", "ClickHouse, Patroni, Spark, Flink and Hadoop keep working while servers are killed", [
         f"{INTEROP} Tests/Interop/run --no-skips program",
     ], needs=["release"]),
-    Stage("last-release", "deep", "this build fails over as fast as the last release, and keeps up with it in overload", [
-        (f"mkdir -p {LAST_RELEASE_FOLDER}; git archive {LAST_RELEASE} | tar -x -C {LAST_RELEASE_FOLDER}; "
-         "CONCLAVE_BUILD_ONLY=conclave,recipe-load "
-         f".ci/fast-malloc swift build -c release -debug-info-format none --package-path {LAST_RELEASE_FOLDER}"),
-        f"{INTEROP} INTEROP_BEFORE=$PWD/{LAST_RELEASE_FOLDER}/.build/release Tests/Interop/run --no-skips before",
-    ], needs=["release"], limit_minutes=60),
-    Stage("fuzz", "deep", "libFuzzer tries the parsers of certificates, key stores, logins and HTTP for two minutes", [
+    Stage("fuzz", "pre-release", "libFuzzer tries the parsers of certificates, key stores, logins and HTTP for two minutes", [
         "Tests/Fuzz/run 120",
     ]),
 ]

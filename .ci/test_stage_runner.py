@@ -27,6 +27,7 @@ sys.exit(main([
     stage("lint", "quick"), stage("build", "quick"), stage("test", "quick", needs=["build"]), stage("slow", "gate"),
     Stage("seeds", "deep", "", ["echo $SEED >>.build/ran"]),
     Stage("hang", "deep", "", ["timeout 60 sleep 60 & wait"], limit_minutes=0.005),
+    stage("package", "pre-release", needs=["build"]),
 ], Path.cwd()))
 """
 GATE = ["lint", "build", "test", "slow"]
@@ -59,6 +60,7 @@ class StageRunnerTests(unittest.TestCase):
     def test_names_select_stages_and_the_builds_that_they_need(self):
         self.assertEqual(self.run_stages("test"), (0, ["build", "test"]))
         self.assertEqual(self.run_stages("quick", "--again"), (0, GATE[:3]))
+        self.assertEqual(self.run_stages("pre-release"), (0, ["build", "package"]))
         self.assertEqual(self.run_stages("tset"), (2, []))
         self.assertEqual(self.run_stages("--list"), (0, []))
 

@@ -1,9 +1,10 @@
 """Runs the project's checks, and ends with a table of results.
 
-  .ci/run            the gate, which a change must pass before it lands
-  .ci/run quick      the part of the gate that compiles only once; run it before a commit
-  .ci/run deep       the slow checks that are not in the gate, and fresh seeds
-  .ci/run STAGE ...  these stages, and the builds that they need
+  .ci/run              the gate, which a change must pass before it lands
+  .ci/run quick        the part of the gate that compiles only once; run it before a commit
+  .ci/run deep         the slow checks that follow a change of behaviour, and fresh seeds
+  .ci/run pre-release  the checks of packages, platforms and other software, which only a release needs
+  .ci/run STAGE ...    these stages, and the builds that they need
 
 A stage that has already passed on the same files is skipped, so an interrupted run resumes.
 """
@@ -28,7 +29,7 @@ GIT_HOOK_VARIABLES = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
 
 def parse(stages: Sequence[Stage]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(".ci/run", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="STAGE", help="a stage, or one of quick, gate and deep")
+    parser.add_argument("names", nargs="*", metavar="STAGE", help="a stage, or one of quick, gate, deep and pre-release")
     parser.add_argument("--list", action="store_true", help="describe the stages, and run none")
     parser.add_argument("--again", action="store_true", help="also run the stages that have already passed")
     parser.add_argument("--seed", type=int, default=random.randrange(SEED_LIMIT),
@@ -51,7 +52,7 @@ def main(stages: Sequence[Stage], root: Path) -> int:
     if options.list:
         width = max(len(stage.name) for stage in stages)
         for stage in select(stages, options.names or list(GROUPS)):
-            print(f"{stage.name:{width}} {stage.depth:6} {stage.summary}")
+            print(f"{stage.name:{width}} {stage.depth:11} {stage.summary}")
         return 0
     if missing := [program for program in ("git", "ps", "swift") if not shutil.which(program)]:
         print(f".ci/run: these programs are not in PATH: {', '.join(missing)}", file=sys.stderr)

@@ -3,10 +3,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-Depth = Literal["quick", "gate", "deep"]
+Depth = Literal["quick", "gate", "deep", "pre-release"]
 
 #: The depths of the stages that each group runs.
-GROUPS: dict[str, tuple[Depth, ...]] = {"quick": ("quick",), "gate": ("quick", "gate"), "deep": ("deep",)}
+GROUPS: dict[str, tuple[Depth, ...]] = {
+    "quick": ("quick",), "gate": ("quick", "gate"), "deep": ("deep",), "pre-release": ("pre-release",),
+}
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ on:
   workflow_dispatch:
     inputs:
       deep:
-        description: Run the stages of deep instead of the gate
+        description: Run the stages of deep and pre-release instead of the gate
         type: boolean
 
 permissions:
@@ -21,7 +21,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Together, the stages of deep exceed a hosted runner's time limit and disk, so each gets a runner of its own.
+  # Together, the slow stages exceed a hosted runner's time limit and disk, so each gets a runner of its own.
   plan:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
@@ -34,7 +34,7 @@ jobs:
       - id: list
         shell: bash
         run: |
-          stages=$(.ci/run --list deep | awk '$2 == "deep" { print $1 }' | jq -cnR '[inputs]')
+          stages=$(.ci/run --list deep pre-release | awk '$2 ~ /^(deep|pre-release)$/ { print $1 }' | jq -cnR '[inputs]')
           echo "deep=$stages" >> "$GITHUB_OUTPUT"
 
   checks:
@@ -56,7 +56,7 @@ jobs:
       - run: apt-get -qq install --no-install-recommends bzip2 curl procps python3-pip python3-venv valgrind
       - uses: actions/checkout@v5
         with:
-          # The checks beside earlier releases build them from the history.
+          # The last release's manual and programs come from the history.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -15,7 +15,7 @@ from . import harness, jute, releases
 from .traits import Trait
 
 #: Those that are done quickly come first.
-MODULES = ("earlier", "histories", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
+MODULES = ("earlier", "rolling", "processors", "zkcli", "kill", "peers", "partition", "kazoo_client", "words", "modes", "hostile", "files",
            "slow_disk", "full_disk", "healing", "service", "statefulset",
            "console_tour", "console_search",
            "tls", "logins", "reconnections", "endings", "old_followers", "referee", "secure_quorum", "identities", "rotation", "kerberos", "kazoo_suite",

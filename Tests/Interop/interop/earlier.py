@@ -1,75 +1,15 @@
-"""The tool of an earlier release and this one use the same locks, queues, ids, counters and configurations at the same time."""
+"""The tool of the last release and this one use the same locks, queues, ids, counters and configurations at the same time."""
 
 import concurrent.futures
-import fcntl
-import hashlib
 import json
 import os
-import shutil
 import subprocess
-from pathlib import Path
 
 from . import harness
-from .harness import Skipped, expect, expect_equal, wait_until
-from .releases import ROOT
+from .harness import expect, expect_equal, wait_until
 from .traits import Trait
 
-COMMIT = "cdefad8"
-RELEASES = ("272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d")
-#: Outside of .build, because a release never changes and a new clone can use the same programs.
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "conclave")
-HOLDER = Path(ROOT, "Tests", "Interop", "swift", "Holder.swift")
 ROUNDS = 8
-
-
-def earlier_tool():
-    """The tool of that commit: named by CONCLAVE_EARLIER, or built once from the history."""
-    return os.environ.get("CONCLAVE_EARLIER") or built(COMMIT, "conclave")
-
-
-def built(commit, product):
-    """A release's `conclave`, or `interop-holder` compiled against that release. It is built once for each compiler."""
-    compiler = subprocess.run(["swift", "--version"], capture_output=True, check=True).stdout
-    inputs = hashlib.sha256(compiler + (b"" if product == "conclave" else HOLDER.read_bytes())).hexdigest()
-    program = Path(CACHE, f"release-{commit}-{inputs[:12]}", product)
-    program.parent.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / f"release-{commit}.lock", "w") as lock:
-        # Two checks may need programs of the same release at the same time.
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not program.exists():
-            shutil.copy(build(commit, product), f"{program}.new")
-            os.replace(f"{program}.new", program)
-    return str(program)
-
-
-def unpacked(commit):
-    """The folder with a release's package. It is kept, so that the release's programs share their compiled modules."""
-    sources = Path(ROOT, ".build", "releases", commit)
-    if sources.exists():
-        return sources
-    known = shutil.which("git") and subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"],
-                                                   capture_output=True, check=False).returncode == 0
-    if not known:
-        raise Skipped(f"This clone lacks the commit {commit}; CONCLAVE_EARLIER can name a tool of {COMMIT}.")
-    partial = sources.with_suffix(".new")
-    partial.mkdir(parents=True, exist_ok=True)
-    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
-    subprocess.run(["tar", "-x", "-C", partial], input=archive, check=True)
-    with open(partial / "Package.swift", "a") as manifest:
-        # A release may have a holder of its own, which the present one replaces.
-        manifest.write('\npackage.targets.removeAll { $0.name == "interop-holder" }\n'
-                       'package.targets.append(.executableTarget(name: "interop-holder", dependencies: ["Recipes"]))\n')
-    return partial.rename(sources)
-
-
-def build(commit, product):
-    sources = unpacked(commit)
-    shutil.copytree(HOLDER.parent, sources / "Sources" / "interop-holder", dirs_exist_ok=True)
-    process = harness.spawn(["swift", "build", "--product", product, "-debug-info-format", "none",
-                             "--disable-index-store"], cwd=sources, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    output = process.communicate(timeout=900)[0]
-    expect(process.returncode == 0, f"{product} of {commit} does not build: {output[-2000:]}")
-    return sources / ".build" / "debug" / product
 
 
 class Tool:
@@ -248,7 +188,7 @@ def schedule(tools, folder):
 
 
 def check_earlier():
-    program = earlier_tool()
+    program = harness.program_before("conclave")
     with harness.Ours(properties={"znode.container.checkIntervalMs": "100"}) as server:
         tools = [Tool("earlier", program, server), Tool("present", harness.conclave_tool(), server)]
         folder = harness.temporary_folder()
@@ -261,5 +201,6 @@ def check_earlier():
         above_locks(tools)
 
 
-CHECKS = [("earlier", f"the tool of {COMMIT} and this one share locks, queues, ids, counters and configurations", check_earlier,
-           Trait.SLOW | Trait.ALONE)]
+CHECKS = []
+LONG_CHECKS = [("earlier-tool", "the last release's tool and this one share locks, queues, ids, counters and configurations",
+                check_earlier, Trait.SLOW | Trait.ALONE)]

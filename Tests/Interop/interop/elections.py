@@ -1,4 +1,4 @@
-"""Makes each call of a lock or an election beside Curator, kazoo and earlier releases.
+"""Makes each call of a lock or an election beside Curator, kazoo and the last release.
 
 After the call, every contender must still get its turn, one at a time, and Curator must list only real candidates,
 except after a hand-over past a latch. docs/internals/CornerCases.md has the table.
@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from . import earlier, harness
+from . import harness
 from .harness import expect, expect_equal, wait_until
 from .jute import EXISTS, GET_CHILDREN, open_session, path_watch_
 from .locks import Speaker
@@ -158,7 +158,7 @@ def check_libraries(make_server):
                         description = f"{name} in the {recipe} {order} beside {library}'s {kind}"
                         queue = Queue(server, [entries[letter] for letter in order])
                         expect_equal(call(queue), result, description)
-                        # A hand-over past a latch needs the record, because the latch may be an earlier release.
+                        # A hand-over leaves its record for the candidates that wait, and a latch never deletes it.
                         is_past_latch = library == "curator" and name.startswith("handOver to") and result == "true"
                         record = ["handed-over"] if is_past_latch else []
                         for _ in queue.turns(description):
@@ -171,31 +171,30 @@ def check_libraries(make_server):
     return f"{count} combinations"
 
 
-def check_releases():
-    """Announcements and hand-overs work in every order of this release's clients and an earlier release's."""
-    programs, count = {commit: earlier.built(commit, "interop-holder") for commit in earlier.RELEASES}, 0
+def check_last_release():
+    """Announcements and hand-overs work in every order of this release's clients and the last release's."""
+    program, count = harness.program_before("interop-holder"), 0
     with harness.Conclave() as server:
         present = (Speaker([holder_program(), server.hosts]), "conclave", "election")
-        for commit, program in programs.items():
-            old = (Speaker([program, server.hosts]), f"conclave-{commit}", "election")
-            for entries, position in itertools.product(itertools.product((present, old), repeat=4), (1, 2, 3)):
-                description = f"a hand-over to {position} among {[library for _, library, _ in entries]}"
-                queue = Queue(server, entries)
-                expect_equal(queue.contenders[0].ask("announce", "news"), "true", f"announce before {description}")
-                expect_equal({each.ask("leader") for each in queue.contenders}, {"news"}, f"leader before {description}")
-                tokens = [int(queue.contenders[0].ask("token"))]
-                expect_equal(queue.hand_over(position), "true", description)
-                tokens += [int(leader.ask("token")) for leader in queue.turns(description)]
-                expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
-                count += 1
-            for entries in itertools.product((present, old), repeat=3):
-                description = f"an announcement among {[library for _, library, _ in (present, *entries)]}"
-                queue = Queue(server, (present, *entries))
-                expect_equal(queue.contenders[0].ask("announce", "news"), "true", description)
-                expect_equal(queue.phantoms(), [], f"other children after {description}")
-                tokens = [int(leader.ask("token")) for leader in queue.turns(description)]
-                expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
-                count += 1
+        old = (Speaker([program, server.hosts]), "earlier", "election")
+        for entries, position in itertools.product(itertools.product((present, old), repeat=4), (1, 2, 3)):
+            description = f"a hand-over to {position} among {[library for _, library, _ in entries]}"
+            queue = Queue(server, entries)
+            expect_equal(queue.contenders[0].ask("announce", "news"), "true", f"announce before {description}")
+            expect_equal({each.ask("leader") for each in queue.contenders}, {"news"}, f"leader before {description}")
+            tokens = [int(queue.contenders[0].ask("token"))]
+            expect_equal(queue.hand_over(position), "true", description)
+            tokens += [int(leader.ask("token")) for leader in queue.turns(description)]
+            expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
+            count += 1
+        for entries in itertools.product((present, old), repeat=3):
+            description = f"an announcement among {[library for _, library, _ in (present, *entries)]}"
+            queue = Queue(server, (present, *entries))
+            expect_equal(queue.contenders[0].ask("announce", "news"), "true", description)
+            expect_equal(queue.phantoms(), [], f"other children after {description}")
+            tokens = [int(leader.ask("token")) for leader in queue.turns(description)]
+            expect_equal(tokens, sorted(set(tokens)), f"the terms after {description}")
+            count += 1
     return f"{count} combinations"
 
 
@@ -203,6 +202,8 @@ CHECKS = [
     ("elections-conclave", "every call of locks and elections beside Curator and kazoo leaves a holder",
      lambda: check_libraries(harness.Ours)),
     ("elections-apache", "those calls also leave a holder on Apache's server", lambda: check_libraries(harness.Apache)),
-    ("elections-releases", "announcements and hand-overs among the clients of all releases", check_releases,
+]
+LONG_CHECKS = [
+    ("earlier-elections", "announcements and hand-overs among clients of this release and the last", check_last_release,
      Trait.SLOW | Trait.ALONE),
 ]

@@ -3,9 +3,8 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from .earlier import built
 from .ensemble import Ensemble
-from .harness import expect, expect_equal, wait_until
+from .harness import expect, expect_equal, program_before, wait_until
 from .jute import CREATE, EXISTS, create_, open_session, path_watch_
 from .rolling import runs
 from .traits import Trait
@@ -14,9 +13,8 @@ EPHEMERAL = 1
 
 
 def check_expiry():
-    """A follower of a745ac62 reports only a session's first request in each tick of 2 s."""
     with Ensemble("ccc") as ensemble:
-        runs(ensemble[2], built("a745ac62", "conclave"))
+        runs(ensemble[2], program_before("conclave"))
         expect_equal(ensemble.start(3, 2), 3, "the leader")
 
         def lifetime(number):
@@ -60,6 +58,8 @@ def check_old_follower():
 
 CHECKS = [
     ("quorum-old-follower", "Apache 3.8.0 gets a snapshot if a new leader needs it for a quorum", check_old_follower),
-    ("earlier-expiry", "no session of a follower of a745ac62 ends before its timeout", check_expiry,
+]
+LONG_CHECKS = [
+    ("earlier-expiry", "no session at a follower of the last release ends before its timeout", check_expiry,
      Trait.SLOW | Trait.ALONE),
 ]

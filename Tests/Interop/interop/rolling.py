@@ -1,13 +1,12 @@
-"""An ensemble of an earlier release is updated server by server under load, taken back, and updated again."""
+"""An ensemble of the last release is updated server by server under load, taken back, and updated again."""
 
 import glob
 import re
 
 from . import harness
-from .earlier import COMMIT, RELEASES, built, earlier_tool
 from .ensemble import Ensemble, Load
 from .harness import expect, expect_equal, wait_until, word
-from .traits import Trait, having
+from .traits import Trait
 
 
 def runs(server, program):
@@ -32,17 +31,16 @@ def roll(ensemble, load, program, leader_first):
         load.wait_more(50)
 
 
-def check_rolling(earlier, knows_ids):
-    present = harness.conclave_tool()
+def check_rolling():
+    earlier, present = harness.program_before("conclave"), harness.conclave_tool()
     with Ensemble("ccc") as ensemble:
         for id_ in ensemble.ids:
             runs(ensemble[id_], earlier)
         ensemble.start()
         load = Load(ensemble, depth=1)
         load.wait_more(50)
-        expect_equal(histories(ensemble) != {None}, knows_ids, "whether the earlier release shows an id")
-        roll(ensemble, load, present, leader_first=False)
         named = wait_until(lambda: (ids := histories(ensemble)) != {None} and len(ids) == 1 and ids, "all show one id")
+        roll(ensemble, load, present, leader_first=False)
         roll(ensemble, load, earlier, leader_first=False)
         roll(ensemble, load, present, leader_first=True)
         expect_equal(histories(ensemble), named, "the id after the way back and forth")
@@ -55,9 +53,6 @@ def check_rolling(earlier, knows_ids):
         return f"{load.verify()} acknowledged writes through 9 restarts"
 
 
-CHECKS = having(Trait.SLOW | Trait.ALONE, [
-    ("earlier-rolling", f"a rolling update from {COMMIT}, back and forth, loses no write and no session",
-     lambda: check_rolling(earlier_tool(), knows_ids=False)),
-    ("earlier-rolling-last", f"the same from {RELEASES[-1]}",
-     lambda: check_rolling(built(RELEASES[-1], "conclave"), knows_ids=True)),
-])
+CHECKS = []
+LONG_CHECKS = [("earlier-rolling", "a rolling update from the last release, back and forth, loses no write and no session",
+                check_rolling, Trait.SLOW | Trait.ALONE)]

@@ -11,7 +11,7 @@ class Trait(enum.Flag):
     NONE = 0
     #: The check is left out of the gate, and runs with `--part slow`.
     SLOW = enum.auto()
-    #: Nothing runs beside the check, because it measures, loads the machine, or may have to build an earlier release.
+    #: Nothing runs beside the check, because it measures or loads the machine.
     ALONE = enum.auto()
     #: Apache's release matters, so the check runs against both. All others run against the newer one.
     BOTH_RELEASES = enum.auto()

@@ -1,6 +1,6 @@
 """Deployments of the service in `embedded`. Each check restarts many processes, or expects locks to survive a failover."""
 
-from .. import earlier, kube_control_plane
+from .. import harness, kube_control_plane
 from ..embedded.namespaces import isolated
 from ..traits import Trait, having
 from .members import kill_at_steps, rename, replace_dead, resize, roll_back, upgrade
@@ -28,10 +28,10 @@ CHECKS = having(Trait.SLOW | Trait.ALONE, [
     ("members-old-copy", "a recovered copy from before a change of the members gets a quorum", isolated(old_copy)),
     ("members-lost-volume", "an emptied member learns the stored list before it begins a history with newcomers",
      isolated(lost_volume)),
-    ("members-upgrade", "replicas of a745ac62 are upgraded and downgraded, and hold up a change of the members",
-     isolated(upgrade, prepare=lambda: earlier.built("a745ac62", "embedded-replica"))),
 ])
 LONG_CHECKS = having(Trait.SLOW | Trait.ALONE, [
+    ("earlier-members", "embedded replicas of the last release are upgraded and downgraded, and then grow to five",
+     isolated(upgrade, prepare=lambda: harness.program_before("embedded-replica"))),
     ("restarts-500", "500 restarts overlap the old process, half of them on a slow disk",
      isolated(overlap, 500, seconds=7200)),
     ("members-rollback", "rollouts that stop after any replica and are rolled back change nothing", isolated(roll_back)),

@@ -133,7 +133,7 @@ def kill_at_proposal(rollout: Rollout, victim: str) -> None:
 
 @contextmanager
 def earlier_release(service: Service) -> Iterator[None]:
-    """Makes the service launch replicas of release a745ac62, whose program `checks.py` has built."""
+    """Makes the service launch replicas of the last release, whose program `checks.py` names."""
     present, service.programs = service.programs, Path(os.environ["PREPARED"]).parent
     try:
         yield
@@ -142,7 +142,7 @@ def earlier_release(service: Service) -> Iterator[None]:
 
 
 def upgrade(service: Service) -> None:
-    """A rolling upgrade from a745ac62 is rolled back and repeated, and members change only when it is complete."""
+    """A rolling upgrade is rolled back and repeated, and members change only when every replica asks for it."""
     three, five = entries(HOSTS), entries(FIVE)
     with earlier_release(service):
         rollout = Rollout(service)
@@ -157,9 +157,9 @@ def upgrade(service: Service) -> None:
     rollout.deploy(HOSTS[2:], three)
     rollout.deploy(HOSTS[:0:-1], five)
     rollout.deploy(FIVE[3:], five, waits=False)
-    rollout.expect_warning(HOSTS[1], f"{domain_name(HOSTS[0])}:2181 does not answer")
+    rollout.expect_warning(HOSTS[1], f"{domain_name(HOSTS[0])}:2181 asks for")
     rollout.expect_unchanged(HOSTS)
     rollout.deploy(HOSTS[:1], five)
-    expect(rollout.expect_members(FIVE) == [1, 2, 3, 4, 5], "the members of a745ac62 keep their ids")
+    expect(rollout.expect_members(FIVE) == [1, 2, 3, 4, 5], "the members of the last release keep their ids")
     wait(lambda: all(service[host].is_ready() for host in FIVE), "all five members are ready")
     rollout.finish("upgrading and growing", limit_seconds=None)

@@ -2,9 +2,8 @@
 
 from pathlib import Path
 
-from ..earlier import built
 from ..ensemble import ApacheMember, Load
-from ..harness import Conclave, conclave_tool, expect, expect_equal
+from ..harness import Conclave, conclave_tool, expect, expect_equal, program_before
 from ..healing import only_ours
 from ..rolling import histories, roll, runs
 from ..traits import Trait
@@ -22,9 +21,6 @@ from .steps import (
     wait_for_one_history,
 )
 
-#: The last release that began its histories in epoch 1 and had no `data recover`.
-EARLIER = "a745ac62"
-
 
 def as_apache(server):
     """Returns Apache's server with the files and the configuration of a stopped server."""
@@ -32,7 +28,7 @@ def as_apache(server):
 
 
 def as_earlier(server):
-    runs(server, built(EARLIER, "conclave"))
+    runs(server, program_before("conclave"))
     return server
 
 
@@ -41,10 +37,10 @@ def copies_set_aside(ensemble):
 
 
 def roll_back_and_forth(ensemble):
-    """Takes every member to the earlier release and back under load, and returns the number of writes."""
+    """Takes every member to the last release and back under load, and returns the number of writes."""
     named, set_aside, given = histories(ensemble), copies_set_aside(ensemble), draw_numbers(ensemble[SURVIVOR])
     load = Load(ensemble, depth=1)
-    for program, leader_first in ((built(EARLIER, "conclave"), False), (conclave_tool(), True)):
+    for program, leader_first in ((program_before("conclave"), False), (conclave_tool(), True)):
         roll(ensemble, load, program, leader_first)
         expect_equal(histories(ensemble), named, f"the cluster id with {program}")
         given = expect_higher_numbers(ensemble[SURVIVOR], given)
@@ -56,7 +52,6 @@ def roll_back_and_forth(ensemble):
 
 
 def check_rolling():
-    built(EARLIER, "conclave")
     with new_ensemble() as ensemble:
         begun = roll_back_and_forth(ensemble)
     with new_ensemble() as ensemble:
@@ -120,14 +115,16 @@ def check_apache_opens_standalone():
 
 
 CHECKS = [
-    ("recovery-earlier-rolling", f"a new and a recovered history lose nothing on the way to {EARLIER} and back",
-     check_rolling, Trait.SLOW | Trait.ALONE),
-    ("recovery-earlier-joins", f"emptied members of {EARLIER} join a recovered ensemble, and lead it",
-     lambda: check_joining(as_earlier), Trait.SLOW | Trait.ALONE),
     ("recovery-apache-joins", "emptied members of Apache's join a recovered ensemble, and lead it",
      lambda: check_joining(as_apache), Trait.SLOW | Trait.BOTH_RELEASES),
     ("recovery-apache-members", "Apache's servers open members' directories that begin in a high epoch",
      check_apache_opens_members, Trait.SLOW | Trait.BOTH_RELEASES),
     ("recovery-apache-standalone", "Apache's server opens a new and a recovered standalone directory",
      check_apache_opens_standalone, Trait.SLOW | Trait.BOTH_RELEASES),
+]
+LONG_CHECKS = [
+    ("earlier-recovered-rolling", "a new and a recovered history lose nothing on the way to the last release and back",
+     check_rolling, Trait.SLOW | Trait.ALONE),
+    ("earlier-recovered-joins", "emptied members of the last release join a recovered ensemble, and lead it",
+     lambda: check_joining(as_earlier), Trait.SLOW | Trait.ALONE),
 ]

@@ -227,10 +227,10 @@ package enum RecipeLimits {
         beyond: "Those that left first are forgotten.",
         reason: "Names that are never used again would accumulate in memory.")
 
-    package static let conflictPauseAttempts = Limit(
-        "pause after a lost conditional write, in durations of the lost attempt", 512, .times,
-        beyond: "The pauses stop growing.",
-        reason: "Enough to separate about a thousand busy writers of one node.")
+    package static let smallRace = Limit(
+        "writes between a read and its lost conditional write, for an immediate retry", 12, .items,
+        beyond: "From its third conflict on, the call pauses before each retry.",
+        reason: "Ten clients finish soonest without pauses, but the requests grow with the square of their number.")
 
     package static let conflictPauseSeconds = Limit(
         "pause after a lost conditional write", 2, .seconds,
@@ -318,7 +318,7 @@ package enum RecipeLimits {
                 cachedNodes, cachedBytes, cachedAtOnce, cachedUnmeasured, cachedBytesAtOnce, readBatch, readBatchBytes,
                 remembered,
                 pendingDeletions,
-                conflictPauseAttempts, conflictPauseSeconds, brokenRounds, checkedMembers,
+                smallRace, conflictPauseSeconds, brokenRounds, checkedMembers,
             ]
         ),
         (

@@ -70,7 +70,8 @@ public struct ConfigurationSet: Sendable {
     public func update(_ change: (inout ConfigurationDraft) throws -> Void) async throws -> ConfigurationSnapshot {
         var backoff = ConflictBackoff(on: sessions.runtime)
         while true {
-            let current = try await current(consistency: backoff.consistency)
+            let current = try await current()
+            backoff.willWrite(with: client)
             var draft = ConfigurationDraft(content: current?.content ?? [:])
             try change(&draft)
             if let new = try await publish(draft.content, over: current) { return new }

@@ -130,7 +130,9 @@ extension SharedConfiguration {
         var backoff = ConflictBackoff(on: attempt.client.runtime)
         while true {
             do throws(ZooKeeperError) {
-                let stat = expectation == .nothing ? nil : try await replace(with: bytes, expectation, limit, attempt)
+                let stat =
+                    expectation == .nothing
+                    ? nil : try await replace(with: bytes, expectation, limit, &backoff, attempt)
                 if let stat { return stat }
                 if case .version = expectation { throw ZooKeeperError(.noNode, path: path) }
                 return try await writeFirst(bytes, limit, attempt)
@@ -161,7 +163,8 @@ extension SharedConfiguration {
 
     /// Replaces the value, and records both revisions. Returns `nil` if there is no node.
     private func replace(
-        with bytes: [UInt8], _ expectation: Expectation, _ limit: Int, _ attempt: Attempt
+        with bytes: [UInt8], _ expectation: Expectation, _ limit: Int, _ backoff: inout ConflictBackoff,
+        _ attempt: Attempt
     ) async throws(ZooKeeperError) -> Stat? {
         let (client, history) = (attempt.client, RevisionWrite.history(of: path))
         // Nothing is cached between publications, because a transaction cannot check that the value's ACL is unchanged.
@@ -170,7 +173,9 @@ extension SharedConfiguration {
         let (node, access) = (pipeline.exists(path), pipeline.acl(of: path))
         let (folder, listing) = (pipeline.data(at: history), pipeline.names(below: history))
         await pipeline.send()
-        guard let old = try await node.value() else { return nil }
+        let found = try await node.value()
+        backoff.willWrite(with: client)
+        guard let old = found else { return nil }
         try expectation.require(of: old, at: path)
         // A client may be allowed to write a node that it may not read. A lost connection fails the next reply too.
         let listed = (try? await access.value()) ?? []

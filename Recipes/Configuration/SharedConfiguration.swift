@@ -164,7 +164,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         while true {
             var old: NodeData?
             do {
-                old = try await read(isBlind ? backoff.consistency : .latest)?.node
+                old = try await read(isBlind ? .sequential : .latest)?.node
+                backoff.willWrite(with: client)
                 guard old != nil || isBlind else { break }
                 if let old { try expectation.require(of: old.stat, at: path) }
                 // Decoding takes long, and gives other writers time to win. It is needless if no field can be unknown.
@@ -234,7 +235,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         defer { publishing.pass() }
         var backoff = ConflictBackoff(on: sessions.runtime)
         while true {
-            let found = try await read(backoff.consistency)
+            let found = try await read(.sequential)
+            backoff.willWrite(with: client)
             let old = found.map { found in Result { try revision(of: found.node, from: found.client).value } }
             let new: (value: Value, bytes: [UInt8])
             // Empty data that does not decode counts as no value.

@@ -48,9 +48,9 @@ struct CounterNode: Hashable, Sendable {
     private func apply(
         _ tickets: [BatchTicket<Edit>], _ attempt: Attempt
     ) async throws(ZooKeeperError) -> [(BatchTicket<Edit>, Result<SharedCounter.Change, ZooKeeperError>)] {
-        var backoff = ConflictBackoff(on: attempt.client.runtime)
+        var backoff = ConflictBackoff(on: attempt.client.runtime, isHot: true)
         while true {
-            let node = try await read(backoff.consistency, attempt)
+            let node = try await read(attempt)
             let (first, form) = try decode(node)
             var number = first
             var bytes: [UInt8]?
@@ -69,6 +69,7 @@ struct CounterNode: Hashable, Sendable {
             }
             guard let bytes else { return results }
             guard try await keep(node.stat, attempt) else { continue }
+            backoff.willWrite(with: attempt.client)
             let isWanted = { results.allSatisfy(\.0.isAwaited) }
             if try await write(bytes, over: node.stat, while: isWanted, attempt) { return results }
             await backoff.conflicted(timeout: tickets.lazy.filter(\.isAwaited).compactMap(\.call.timeout).min())
@@ -84,10 +85,10 @@ struct CounterNode: Hashable, Sendable {
     }
 
     /// Reads the node, first creating it with the value 0 if it is missing.
-    private func read(_ consistency: ReadConsistency, _ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
+    private func read(_ attempt: Attempt) async throws(ZooKeeperError) -> NodeData {
         // `nodeExists` means that another client has created the node, so just read it again.
         try await attempt.until(despite: [.nodeExists]) { () throws(ZooKeeperError) in
-            if let node = try await attempt.client.dataIfPresent(at: path, consistency: consistency) { return node }
+            if let node = try await attempt.client.dataIfPresent(at: path) { return node }
             _ = try await LastingNode(attempt.client, at: path, acl: acl).create(CounterBlock.encode(0))
             return nil
         }

@@ -15,8 +15,8 @@ public import ConclaveCore
 ///   `SharedCount`, kazoo's `Counter` with `support_curator`) keeps that width and range.
 ///   ``SequentialIDs/Form/blocks(of:)`` counts in 8 bytes.
 /// - **Contention**: concurrent changes of one client are applied in order, with one write. A write that conflicts with
-///   another client's is retried twice at once, and then after random pauses that grow up to two seconds, or to a
-///   sixteenth of the call's timeout.
+///   another client's is retried at once among a few writers. Among more, it is retried after random pauses that grow
+///   up to two seconds, or to a sixteenth of the call's timeout.
 /// - **Lost connections**: changes wait until the connection is back. A write whose reply was lost is retried only if
 ///   the counter has certainly not been written since; otherwise `connectionLoss` says that the outcome is unknown.
 /// - **Cancellation and deadline** end the call; a write under way has an unknown outcome.

@@ -60,6 +60,7 @@ struct Announcement {
             do throws(ZooKeeperError) {
                 let present = try await hold.client.data(at: election)
                 guard present.bytes.isEmpty || Note(present.bytes) != nil else { return false }
+                backoff.willWrite(with: hold.client)
                 _ = try await hold.guarded(operations + [.setData(election, note, version: present.stat.version)])
                 return true
             } catch let error where error.path == election && [.noAuth, .badVersion, .noNode].contains(error.code) {

@@ -92,6 +92,7 @@ extension LeadershipTerm {
         for _ in 0..<RecipeLimits.attempts.value {
             do throws(ZooKeeperError) {
                 let node = try await hold.client.data(at: candidate.path)
+                backoff.willWrite(with: hold.client)
                 let operations: [WriteOperation] = [
                     .create(offer, [], mode: .ephemeral, acl: acl),
                     .setData(candidate.path, node.data, version: node.stat.version),

@@ -82,7 +82,9 @@ final class IDBlocks: Sendable {
         var (backoff, vanished) = (ConflictBackoff(on: client.runtime), 0)
         while true {
             do throws(ZooKeeperError) {
-                guard let node = try await client.dataIfPresent(at: path, consistency: backoff.consistency) else {
+                let found = try await client.dataIfPresent(at: path)
+                backoff.willWrite(with: client)
+                guard let node = found else {
                     guard known == nil else { throw restarted }
                     let first = try block(from: 0)
                     return (first, try await lasting.create(CounterBlock.encode(first.counterAfter)).czxid)

@@ -60,6 +60,7 @@ public final class ServiceRegistration<Metadata: Codable & Sendable>: Sendable {
         let client = keeper.client
         var backoff = ConflictBackoff(on: client.runtime)
         while isRegistered, let stat = try await client.exists(path), stat.ephemeralOwner == client.sessionID {
+            backoff.willWrite(with: client)
             do throws(ZooKeeperError) {
                 try await client.setData(at: path, to: keeper.payload, version: stat.version)
                 return

@@ -98,7 +98,8 @@ struct ProgressRecords: Sendable {
         var backoff = ConflictBackoff(on: client.runtime)
         while true {
             // Read the tally first. If another client then replaces the record, the tally's version reveals that.
-            let old = try await client.dataIfPresent(at: tally, consistency: backoff.consistency)
+            let old = try await client.dataIfPresent(at: tally)
+            backoff.willWrite(with: client)
             guard let record = GroupMember.named(name, node: try await client.dataIfPresent(at: path)),
                 record.session == .none
             else { return true }

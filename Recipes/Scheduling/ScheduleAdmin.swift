@@ -119,13 +119,12 @@ struct ScheduleAdmin: Sendable {
                     var control = before
                     try body(&control)
                     guard control != before else { return }
+                    backoff.willWrite(with: client)
                     try await client.setData(at: controlPath, to: control.bytes, version: node.stat.version)
                 }
             } catch {
                 if error.code == .noNode {
-                    throw ZooKeeperError(
-                        .noNode, path: path,
-                        message: "there is no schedule, or only schedulers of an earlier release have run it")
+                    throw ZooKeeperError(.noNode, path: path, message: "no scheduler has run a schedule at this path")
                 }
                 guard error.code == .badVersion, round < RecipeLimits.attempts.value else { throw error }
                 await backoff.conflicted()

@@ -27,11 +27,18 @@ extension RecipeMeasurement {
 
     private static let kinds: [Kind] = [
         Kind(name: "counter", text: "so many sessions add to one counter; any size works", unit: .perSecond) {
-            try await additions($0, sessions: $1).rate
+            try await busy($0, sessions: $1, add).rate
         },
         Kind(name: "counter-wait", text: "the longest of those additions", unit: .milliseconds) {
-            RecipeFigure(value: try await additions($0, sessions: $1).longest / .milliseconds(1), unit: .milliseconds)
+            try await busy($0, sessions: $1, add).longest
         },
+        Kind(name: "update", text: "so many sessions update one value", unit: .perSecond) {
+            try await busy($0, sessions: $1, update).rate
+        },
+        Kind(name: "update-wait", text: "the longest of those updates", unit: .milliseconds) {
+            try await busy($0, sessions: $1, update).longest
+        },
+        together("additions", "add to a counter") { client, path, _ in try await add(client, path) },
         together("numbers", "take a worker number") { client, path, size in
             try await WorkerSlots(client, at: path, count: size).acquire()
         },
@@ -133,23 +140,31 @@ extension RecipeMeasurement {
         }
     }
 
-    /// Lets the sessions add for the measured time. The additions that are still waiting then count as far as they have
-    /// got, so that a starved session shows.
-    private static func additions(
-        _ environment: RecipeEnvironment, sessions: Int
-    ) async throws -> (rate: RecipeFigure, longest: Duration) {
+    private static func add(_ client: ZooKeeperClient, _ path: String) async throws {
+        try await SharedCounter(client, at: path).add(1)
+    }
+
+    private static func update(_ client: ZooKeeperClient, _ path: String) async throws {
+        try await SharedConfiguration<Routes>(client, at: path).update { $0 ?? Routes() }
+    }
+
+    /// Lets the sessions repeat a call for the measured time. The calls that are still waiting then count as far as
+    /// they have got, so that a starved session shows.
+    private static func busy(
+        _ environment: RecipeEnvironment, sessions: Int,
+        _ call: @escaping @Sendable (ZooKeeperClient, _ path: String) async throws -> Void
+    ) async throws -> (rate: RecipeFigure, longest: RecipeFigure) {
         try await environment.withClients(sessions) { clients in
             let longest = Mutex(Duration.zero)
             let rate = try await environment.rate(
                 clients.map { client in
-                    let counter = SharedCounter(client, at: environment.folder + "/counter")
-                    return {
+                    {
                         let start = ContinuousClock.now
                         defer { longest.withLock { $0 = max($0, .now - start) } }
-                        try await counter.add(1)
+                        try await call(client, environment.folder + "/busy")
                     }
                 })
-            return (rate, longest.withLock { $0 })
+            return (rate, RecipeFigure(value: longest.withLock { $0 } / .milliseconds(1), unit: .milliseconds))
         }
     }
 

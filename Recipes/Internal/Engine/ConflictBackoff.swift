@@ -6,66 +6,77 @@ import ConclaveCore
 /// ```swift
 /// var backoff = ConflictBackoff(on: client.runtime)
 /// while true {
-///     let node = try await client.data(at: path, consistency: backoff.consistency)
+///     let node = try await client.data(at: path)
+///     backoff.willWrite(with: client)
 ///     if try await replace(node) { return }
 ///     await backoff.conflicted()
 /// }
 /// ```
 ///
-/// Each round of a race has one winner, so `n` clients that retry at once send `n²` requests. The first two retries
-/// are immediate, which is all that three contenders need. The next three follow short random pauses, which leave the
-/// node hardly any idle time and are enough for ten. A client that is still losing is in a crowd, which only long
-/// pauses spread out. Each bound is a multiple of the time that the lost attempt took, which makes it fit both a local
-/// server and a distant or slow ensemble. A client of a small fleet can lose as often by bad luck, so no pause exceeds
-/// 50 ms until the call has waited for twice as long as the pause.
+/// Each round of a race has one winner, so `n` clients that retry at once send `n²` requests. In a small race that is
+/// still the fastest and fairest way, because a client that pauses is overtaken again and again by one that does not.
+/// The zxids tell the two cases apart. Every write gets one, even if it is refused, so their difference between the
+/// read and the refusal is an upper bound on the rivals in that round. The pauses are random, and are measured in
+/// durations of the lost attempt, which fits both a local server and a distant or slow ensemble.
 package struct ConflictBackoff {
-    /// How many conflicts are followed by no pause.
-    static let immediateRetries = 2
-    /// The bounds of the pauses that follow, in durations of the lost attempt. The last one repeats.
-    private static let pauses = [4, 4, 4, 64, RecipeLimits.conflictPauseAttempts.value]
-    /// The longest pause of a call that has not waited long yet.
-    private static let earlyCeiling = Duration.milliseconds(50)
+    /// The rule, without the clock.
+    struct Race {
+        /// The most writes in one round that are no reason to pause.
+        let smallRound: Int
+        private(set) var conflicts = 0
+        /// By how many writes the rounds have exceeded `smallRound` in all.
+        private var excess = 0
+        private var window = 1
+
+        init(smallRound: Int) { self.smallRound = smallRound }
+
+        /// Records a lost round with this many writes, and returns for how many rounds to pause at most.
+        ///
+        /// Writes to other nodes have zxids too. Therefore the first two retries are always immediate, and the pauses
+        /// begin short however many writes there were.
+        mutating func lost(among writes: Int) -> Int {
+            conflicts += 1
+            excess = min(excess + max(0, writes - smallRound), Int(Int32.max))
+            guard conflicts > 2, excess > 0 else { return 0 }
+            window = 4 * min(window, excess)
+            return window
+        }
+    }
+
     /// A call with a timeout pauses for at most this fraction of it, so that it keeps trying until its deadline.
     private static let pausesPerTimeout = 16
 
-    package private(set) var conflicts = 0
     private let runtime: any ClientRuntime
-    private let start: Instant
+    private var race: Race
     private var attemptStart: Instant
+    private var read: (client: ZooKeeperClient, zxid: Zxid)?
 
     /// Creates the backoff immediately before the first attempt.
-    package init(on runtime: any ClientRuntime) {
-        (self.runtime, start) = (runtime, runtime.now)
-        attemptStart = start
+    ///
+    /// - Parameter isHot: whether clients write the node in a tight loop, so that its throughput counts for more than
+    ///   the wait of a single call. Such writers pause in smaller races.
+    package init(on runtime: any ClientRuntime, isHot: Bool = false) {
+        (self.runtime, attemptStart) = (runtime, runtime.now)
+        race = Race(smallRound: isHot ? 4 : RecipeLimits.smallRace.value)
     }
 
-    /// How the next attempt should read the node.
-    ///
-    /// While a rival writes without a break, an ordinary read mostly returns a version that the rival's next write,
-    /// already on its way to the disk, replaces. A linearizable read waits for that write and is answered together
-    /// with it, so the reader writes first. It costs a request more, so only a client that has paused in vain uses it.
-    package var consistency: ReadConsistency { conflicts > Self.immediateRetries + 2 ? .latest : .sequential }
+    package var conflicts: Int { race.conflicts }
+
+    /// Records that the attempt has read what its write depends on.
+    package mutating func willWrite(with client: ZooKeeperClient) { read = (client, client.lastZxidSeen) }
 
     /// Records that the attempt has lost, and returns when the next one is due.
     ///
     /// - Parameter timeout: the timeout of the call, if it has one.
     package mutating func conflicted(timeout: Duration? = nil) async {
-        conflicts += 1
-        let attempt = runtime.now.duration(since: attemptStart)
-        let longest = Self.longestPause(
-            afterConflicts: conflicts, attempt: attempt, waited: runtime.now.duration(since: start), timeout: timeout)
+        let writes = read.take().map { Int(Int32(clamping: $0.client.lastZxidSeen.rawValue &- $0.zxid.rawValue)) }
+        let rounds = race.lost(among: writes ?? 0)
+        let ceiling = Duration.seconds(RecipeLimits.conflictPauseSeconds.value)
+        let longest = min(
+            runtime.now.duration(since: attemptStart) * rounds, ceiling,
+            timeout.map { $0 / Self.pausesPerTimeout } ?? ceiling)
         // The sleep throws only on cancellation, which the caller's next request reports.
         if longest > .zero { try? await runtime.sleep(for: longest * Int(runtime.random() % 1_024) / 1_024) }
         attemptStart = runtime.now
-    }
-
-    /// Returns the bound of the random pause after `count` conflicts, of which the last has taken `attempt`.
-    static func longestPause(afterConflicts count: Int, attempt: Duration, waited: Duration, timeout: Duration?)
-        -> Duration
-    {
-        guard count > immediateRetries else { return .zero }
-        let attempts = pauses[min(count - immediateRetries, pauses.count) - 1]
-        let ceiling = min(max(earlyCeiling, waited / 2), .seconds(RecipeLimits.conflictPauseSeconds.value))
-        return min(attempt * attempts, ceiling, timeout.map { $0 / pausesPerTimeout } ?? ceiling)
     }
 }

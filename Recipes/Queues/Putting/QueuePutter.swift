@@ -196,10 +196,12 @@ final class QueuePutter: QueuePart {
         _ tickets: inout [BatchTicket<QueuePut<Kind>>], within limit: Int
     ) async throws(ZooKeeperError) {
         func count() -> Int { tickets.reduce(0) { $0 + $1.call.creates.count } }
-        for losses in 0... {
+        var backoff = ConflictBackoff(on: client.runtime, isHot: true)
+        while true {
             let wanted = count()
             let credit = producer.admission.withLock { $0.takeCredit(for: wanted, limit: limit) }
             let (room, isFirst) = if let credit { (credit, false) } else { try await countRoom() }
+            backoff.willWrite(with: client)
             var (places, admitted) = (room.places, [BatchTicket<QueuePut<Kind>>]())
             for ticket in tickets where ticket.isAwaited {
                 guard ticket.call.creates.count <= places else {
@@ -216,11 +218,7 @@ final class QueuePutter: QueuePart {
                 let filled = count()
                 return producer.admission.withLock { $0.filled(filled, of: room, limit: limit) }
             } catch let error where nodes.isTakenRoom(error) {
-                // Producers that keep losing to each other spread out, because each lost race is a write for the
-                // leader.
-                let pause = client.runtime.random() % (1 << min(losses, 8))
-                // If the sleep is cancelled, the next request throws `cancelled`.
-                if pause > 0 { try? await client.runtime.sleep(for: .milliseconds(pause)) }
+                await backoff.conflicted()
             }
         }
     }
@@ -245,7 +243,7 @@ final class QueuePutter: QueuePart {
     /// A producer's node in the line says for how many places it waits, as in `places=5`.
     private static var needPrefix: String { "places=" }
 
-    /// Version 0.2.0 does not say what it waits for.
+    /// Returns the places that a note asks for, and 1 if there is no note.
     private static func need(in note: [UInt8]) -> Int {
         guard note.starts(with: needPrefix.utf8) else { return 1 }
         return Int(String(decoding: note.dropFirst(needPrefix.utf8.count), as: UTF8.self)) ?? 1

@@ -27,6 +27,7 @@ struct SettingWriter {
         var backoff = ConflictBackoff(on: client.runtime)
         while true {
             let old = try await client.dataIfPresent(at: path, consistency: .latest)
+            backoff.willWrite(with: client)
             let found: Value.Expectation = old.map { .version($0.stat.version) } ?? .nothing
             guard expectation == .anything || expectation == found else {
                 let code: ZooKeeperError.Code =

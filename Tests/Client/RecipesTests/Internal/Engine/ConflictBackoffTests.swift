@@ -24,17 +24,21 @@ struct ConflictBackoffTests {
         }
     }
 
-    @Test("Two conflicts are retried at once, and later pauses grow until they reach one of their limits")
-    func pauses() {
-        func longest(_ count: Int, _ attempt: Int = 1, waited: Int = 9_000, timeout: Duration? = nil) -> Int {
-            let pause = ConflictBackoff.longestPause(
-                afterConflicts: count, attempt: .milliseconds(attempt), waited: .milliseconds(waited), timeout: timeout)
-            return Int((pause / .milliseconds(1)).rounded())
-        }
-        #expect([1, 2, 3, 4, 5, 6, 7, 1_000].map { longest($0) } == [0, 0, 4, 4, 4, 64, 512, 512])
-        #expect([3, 6].map { longest($0, 100) } == [400, 2_000])
-        #expect([3, 7].map { longest($0, timeout: .milliseconds(160)) } == [4, 10])
-        #expect([0, 100, 400].map { longest(7, waited: $0) } == [50, 50, 200])
+    private func pauses(after rounds: [Int]) -> [Int] {
+        var race = ConflictBackoff.Race(smallRound: 12)
+        return rounds.map { race.lost(among: $0) }
+    }
+
+    @Test("A client never pauses in a small race, however often it loses")
+    func smallRace() {
+        #expect(pauses(after: Array(repeating: 12, count: 100)).allSatisfy { $0 == 0 })
+    }
+
+    @Test("In a large race two conflicts are retried at once, and then the pauses grow as far as the rivals need")
+    func largeRace() {
+        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3, 3, 22]) == [0, 0, 4, 16, 64, 256, 400, 400, 440])
+        #expect(pauses(after: [1, 1, 1, 13, 1]) == [0, 0, 0, 4, 4])
+        #expect(pauses(after: Array(repeating: Int(Int32.max), count: 100)).last == 4 * Int(Int32.max))
     }
 
     @Test(
@@ -54,10 +58,7 @@ struct ConflictBackoffTests {
             for task in clients.map({ client in startTask { try await write.perform(client, at: live.path) } }) {
                 kept.append(try await task.value)
             }
-            withKnownIssue("The cap on early pauses makes a crowd retry too often.", isIntermittent: true) {
-                #expect(requests.value <= 20 * clients.count)
-            }
-            withExtendedLifetime(kept) { #expect(requests.value <= 30 * clients.count, "The known issue has grown.") }
+            withExtendedLifetime(kept) { #expect(requests.value <= 20 * clients.count) }
             for client in clients { await client.close() }
         }
     }

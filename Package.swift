@@ -145,15 +145,11 @@ let package = Package(
                 + "WireFixtures"),
         tests(
             "Tests/Client/RecipesTestingTests",
-            uses: "Client Core Recipes RecipesTesting ReleasedProgram System TestFixtures TestLanes"),
+            uses: "Client Core Recipes RecipesTesting System TestFixtures TestLanes"),
         tests(
             "Tests/Client/RecipeCallTests", uses: "Client Core Recipes System TestLanes VirtualTime",
             exclude: ["README.md"]),
         tests("Tests/Client/RecipesEmbeddedTests", uses: "Consensus RecipesEmbedded Server System TestLanes"),
-        // This target is built like a user's program: it sees only public names, and uses the default settings.
-        .target(
-            name: "ReleasedProgram", dependencies: targets("Client Recipes RecipesTesting Server"),
-            path: "Tests/Compatibility/ReleasedProgram", packageAccess: false),
         tests(
             "Tests/Tool/ConclaveCommandTests",
             uses: "Admin Arguments Backup Client CommandKit conclave Core Mirror Recipes Server System TestFixtures "

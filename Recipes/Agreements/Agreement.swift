@@ -22,9 +22,10 @@ import ConclaveSystem
 /// - **Session loss**: running steps are cancelled, while votes and decisions persist. With an `EnsembleClient`, every
 ///   call continues on the next session.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
-public struct Agreement<Change: QueueItem>: Sendable {
+public struct Agreement<Change: Sendable>: Sendable {
     private let sessions: any SessionSource
     private let nodes: AgreementNodes
+    private let coding: ValueCoding<Change>
 
     /// Creates a handle for the agreement at a path.
     ///
@@ -33,8 +34,20 @@ public struct Agreement<Change: QueueItem>: Sendable {
     ///   - path: the agreement's node, which must not be used for anything else.
     ///   - history: the minimum number of recent changes to remember. Give all clients the same number.
     ///   - acl: the access control list of new nodes. It must grant access to coordinators and participants.
-    public init(_ client: any SessionSource, at path: String, history: Int = 10_000, acl: [ACL] = .clientDefault) {
-        sessions = client
+    public init(_ client: any SessionSource, at path: String, history: Int = 10_000, acl: [ACL] = .clientDefault)
+    where Change: Codable {
+        self.init(client, at: path, history: history, acl: acl, coding: .codableItem)
+    }
+
+    /// Does the same for a type that is not `Codable`, and has its own conversions instead.
+    @_disfavoredOverload
+    public init(_ client: any SessionSource, at path: String, history: Int = 10_000, acl: [ACL] = .clientDefault)
+    where Change: QueueItem {
+        self.init(client, at: path, history: history, acl: acl, coding: .item)
+    }
+
+    private init(_ client: any SessionSource, at path: String, history: Int, acl: [ACL], coding: ValueCoding<Change>) {
+        (sessions, self.coding) = (client, coding)
         nodes = AgreementNodes(path: path, history: max(1, history), acl: acl)
     }
 
@@ -57,7 +70,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
     public func propose(
         _ change: Change, id: String, to participants: [String], timeout: Duration = .seconds(10)
     ) async throws -> AgreementDecision {
-        try await Proposing(nodes, id: id, data: try change.queueBytes(), to: participants, timeout: timeout).run(
+        try await Proposing(nodes, id: id, data: try coding.write(change), to: participants, timeout: timeout).run(
             sessions)
     }
 
@@ -174,7 +187,7 @@ public struct Agreement<Change: QueueItem>: Sendable {
                 name: name, identity: identity, timeLimit: timeLimit, concurrency: max(1, concurrency), retries: retries
             ) { step, raw in
                 let value: Change
-                do { value = try Change(queueBytes: raw.value) } catch {
+                do { value = try coding.read(raw.value) } catch {
                     throw ParticipantRole.Unreadable(cause: error)
                 }
                 let change = ProposedChange(id: raw.id, value: value, token: raw.token)
@@ -187,23 +200,10 @@ public struct Agreement<Change: QueueItem>: Sendable {
                     }
                 }
             }
-            guard let end else {
-                return try await role.serve(nodes, sessions, until: GracefulShutdown(requestedBy: OneShot()))
-            }
             try await GracefulShutdown.runWithoutCancelling(at: end) {
                 try await role.serve(nodes, sessions, until: $0)
             }
         }
-    }
-
-    /// Takes part in every change proposed to this name, with the default identity and no time limit for steps.
-    @_disfavoredOverload
-    public func participate(
-        as name: String, _ participant: some AgreementParticipant<Change>, concurrency: Int = 64,
-        retries: RestartPolicy = .init(), until end: (@Sendable () async throws -> Void)? = nil
-    ) async throws {
-        try await participate(
-            as: name, participant, identity: nil, concurrency: concurrency, retries: retries, until: end)
     }
 
     /// Syncs, so that `body` sees the latest state of the change, and runs `body`. Retries after lost connections and

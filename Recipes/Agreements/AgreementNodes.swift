@@ -4,8 +4,6 @@ import RecipeLayouts
 
 /// The paths and settings of an agreement's nodes.
 struct AgreementNodes: Sendable {
-    static let recipe = "agreement"
-
     let path: String
     /// The number of recent changes that pruning keeps.
     let history: Int

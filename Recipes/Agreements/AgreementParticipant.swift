@@ -3,7 +3,7 @@
 /// The steps of one change run sequentially. Steps of different changes may run concurrently.
 public protocol AgreementParticipant<Change>: Sendable {
     /// The type of a proposed change. It is encoded in the same way as a queue item.
-    associatedtype Change: QueueItem
+    associatedtype Change: Sendable
 
     /// Throws if the change cannot be made. Reserves nothing and promises nothing. By default every change can be made.
     func canCommit(_ change: ProposedChange<Change>) async throws
@@ -79,5 +79,5 @@ public struct AgreementStatus: Hashable, Sendable {
     /// The participants that have not voted in this phase or, after the decision, have not carried the decision out.
     public let waitingFor: [String]
     /// When the change was proposed, in milliseconds since 1970 by the ensemble's clock.
-    public let proposedMilliseconds: Int64
+    package let proposedMilliseconds: Int64
 }

@@ -21,7 +21,7 @@ struct HistoryPruner: Sendable {
             // Concurrent pruning is normal, and the session reports its own outages. A later run finishes the work.
             let isRace = [.noNode, .badVersion, .notEmpty].contains(error.code)
             guard !isRace, !error.isUnavailable, !error.isSessionOver, !error.isCancellation else { return }
-            client.report(error, of: AgreementNodes.recipe, at: nodes.path, "old changes are not removed")
+            client.report(error, of: .agreement, at: nodes.path, "old changes are not removed")
         }
     }
 
@@ -94,7 +94,7 @@ struct HistoryPruner: Sendable {
             do {
                 reading = try Ballot.Reading(node, at: nodes.change(id))
             } catch {
-                client.report(error, of: AgreementNodes.recipe, at: nodes.path, "an old change is not removed")
+                client.report(error, of: .agreement, at: nodes.path, "an old change is not removed")
                 continue
             }
             guard age > reading.record.timeout else { continue }

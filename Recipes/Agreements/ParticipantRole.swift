@@ -31,7 +31,7 @@ struct ParticipantRole: Sendable {
     func serve(_ nodes: AgreementNodes, _ sessions: any SessionSource, until shutdown: GracefulShutdown) async throws {
         try nodes.check(name, "the name of a participant")
         let rivals = Contenders(sessions, at: nodes.lock(name), identity: identity, acl: nodes.acl)
-        try await Standby.serve(among: rivals, as: AgreementNodes.recipe, until: shutdown) { hold in
+        try await Standby.serve(among: rivals, as: .agreement, until: shutdown) { hold in
             try await follow(nodes, hold, shutdown)
         }
     }

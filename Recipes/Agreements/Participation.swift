@@ -107,7 +107,7 @@ struct Participation: Sendable {
             // A step that is cancelled, because the change has been decided meanwhile, has not failed.
             if !Task.isCancelled {
                 let cause = (error as? ParticipantRole.Unreadable)?.cause ?? error
-                client.report(cause, of: "vote", at: nodes.path, "\(role.name) votes against the change \(id)")
+                client.report(cause, of: .vote, at: nodes.path, "\(role.name) votes against the change \(id)")
             }
             let reason = "\(role.name) cannot \(step == .prepare ? "prepare" : "commit"): \(error.descriptionForEvents)"
             _ = try await attempt.repeating { () throws(ZooKeeperError) in try await ballot.abort(because: reason) }
@@ -157,8 +157,8 @@ struct Participation: Sendable {
     private func perform(_ step: ParticipantRole.Step) async throws {
         try Task.checkCancellation()
         try hold.confirm()
-        let warning = OverrunWarning(recipe: AgreementNodes.recipe, path: nodes.path)
-        try await client.within(RecipeStep(.init(rawValue: step.rawValue), of: AgreementNodes.recipe, at: nodes.path)) {
+        let warning = OverrunWarning(recipe: .agreement, path: nodes.path)
+        try await client.within(RecipeStep(.init(rawValue: step.rawValue), of: .agreement, at: nodes.path)) {
             try await TimeLimit.run(role.timeLimit, on: client, warning: warning) {
                 try await role.perform(step, ProposedChange(id: id, value: entry.bytes, token: hold.token))
             }
@@ -169,7 +169,7 @@ struct Participation: Sendable {
 
     private func tell(_ problem: String) {
         client.tell(
-            RecipeEvent(.failed, of: AgreementNodes.recipe, at: nodes.path, reason: "change \(id): \(problem)".asRemark)
+            RecipeEvent(.failed, of: .agreement, at: nodes.path, reason: "change \(id): \(problem)".asRemark)
         )
     }
 }

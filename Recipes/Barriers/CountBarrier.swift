@@ -77,7 +77,7 @@ public struct CountBarrier: Sendable {
             if let value = CountBarrierValue(node.bytes) { return (members.count, value.count) }
             if !node.bytes.isEmpty {
                 let error = ZooKeeperError(.dataInconsistency, message: "the node's data is not that of a barrier")
-                sessions.session.report(error, of: "barrier", at: path, "it is treated as missing")
+                sessions.session.report(error, of: .barrier, at: path, "it is treated as missing")
             }
             return nil
         } catch let error where error.code == .noNode {

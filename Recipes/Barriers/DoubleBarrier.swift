@@ -65,7 +65,7 @@ public struct DoubleBarrier: Sendable {
     /// - Parameters:
     ///   - timeout: the longest time to wait. It applies separately to entering and to leaving.
     ///   - body: runs when all members have entered.
-    /// - Throws: the body's error, or the errors of ``enter(timeout:)`` and ``DoubleBarrierMember/leave(timeout:)``.
+    /// - Throws: the body's error, or the errors of ``enter(timeout:)`` and ``DoubleBarrier/Member/leave(timeout:)``.
     public func together<R>(
         timeout: Duration? = nil, _ body: () async throws -> R
     ) async throws -> R {
@@ -75,7 +75,7 @@ public struct DoubleBarrier: Sendable {
             let scope = SessionScope(of: member.client, at: path)
             defer { scope.leave() }
             result = try await scope.run {
-                try await OverrunWarning(recipe: "barrier", path: path).watch(on: member.client, body)
+                try await OverrunWarning(recipe: .barrier, path: path).watch(on: member.client, body)
             }
         } catch {
             // Wait until the node is removed, or the next member to arrive could see it and assume that this round is
@@ -97,7 +97,7 @@ public struct DoubleBarrier: Sendable {
     /// - Parameter timeout: the longest time to wait. `nil` waits indefinitely, and zero enters only if all other
     ///   members are present.
     /// - Throws: `barrierBroken`, `deadlineExceeded`, `cancelled`, `sessionExpired` or the error of a failed request.
-    public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrierMember {
+    public func enter(timeout: Duration? = nil) async throws(ZooKeeperError) -> DoubleBarrier.Member {
         let nodes = DoubleBarrierNodes(path: path, member: AttemptID(drawnBy: sessions).text)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         return try await Attempt.run(
@@ -121,7 +121,7 @@ public struct DoubleBarrier: Sendable {
                 if error.code == .barrierBroken { await attempt.client.wait(for: removal) }
                 throw error.afterWrite(if: hasJoined && error.code != .barrierBroken)
             }
-            return DoubleBarrierMember(
+            return DoubleBarrier.Member(
                 sessions, client: attempt.client, nodes: runningRound == nil ? nodes : nodes.asLatecomer,
                 joining: runningRound)
         }

@@ -49,7 +49,7 @@ struct CacheDriver: ~Copyable {
                 error = await driver.run()
             }
             if let error, error.code != .closed {
-                driver.client.report(error, of: "cache", at: core.path, "the cache no longer follows changes")
+                driver.client.report(error, of: .cache, at: core.path, "the cache no longer follows changes")
             }
             core.apply([.status(.ended(error))])
         }
@@ -92,7 +92,7 @@ struct CacheDriver: ~Copyable {
                     switch error.code {
                     case .noWatcher, .throttled:
                         // The watch was removed, or its event buffer overflowed, so set the watch again.
-                        client.report(error, of: "cache", at: core.path, "the cache reads all nodes again")
+                        client.report(error, of: .cache, at: core.path, "the cache reads all nodes again")
                         isWatching = false
                         if error.code == .throttled { batchLimit.throttled() }
                     default:
@@ -118,7 +118,7 @@ struct CacheDriver: ~Copyable {
             if isTemporary || error.code == .cancelled || error.isSessionOver { throw error }
             // Treat any other error as lack of support, because the codes vary: Apache's `WatchManagerOptimized`
             // replies `marshallingError`.
-            client.report(error, of: "cache", at: core.path, "the cache uses one watch for each node")
+            client.report(error, of: .cache, at: core.path, "the cache uses one watch for each node")
             perform(.disconnected)
             watchMode = .oneShot
             machine.isOneShot = true

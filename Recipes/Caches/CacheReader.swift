@@ -128,7 +128,7 @@ struct CacheReader {
             } else if error?.code == .noNode {
                 if isRoot { missingRoot = (place, node != nil) }
             } else if let error, error.code == .noAuth, !isRoot {
-                client.report(error, of: "cache", at: root, "a node that this client may not read is left out")
+                client.report(error, of: .cache, at: root, "a node that this client may not read is left out")
             } else {
                 failure = failure ?? error
             }

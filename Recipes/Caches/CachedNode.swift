@@ -10,7 +10,7 @@ public struct CachedNode: Hashable, Sendable {
     public let stat: Stat
 
     /// Creates a cached node.
-    public init(path: String, bytes: [UInt8], stat: Stat) {
+    package init(path: String, bytes: [UInt8], stat: Stat) {
         self.path = path
         self.bytes = bytes
         self.stat = stat

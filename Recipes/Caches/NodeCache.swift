@@ -45,8 +45,8 @@ public final class NodeCache: Sendable {
         try await core.waitUntilFilled(timeout: timeout)
     }
 
-    /// A sequence that yields the node if it exists, and then each change.
-    public var changes: CacheChanges { CacheChanges(core: core) }
+    /// A sequence that yields the cache's current content, and then each change; see ``SubtreeCache/changes``.
+    public var changes: some AsyncSequence<CacheChange, ZooKeeperError> & Sendable { core.changes }
 
     /// Stops updating the cache. The cached content stays readable.
     public func close() async {

@@ -49,8 +49,13 @@ public final class SubtreeCache: Sendable {
         try await core.waitUntilFilled(timeout: timeout)
     }
 
-    /// A sequence that yields the current nodes, and then each change.
-    public var changes: CacheChanges { CacheChanges(core: core) }
+    /// A sequence that yields the cache's current content, and then each change.
+    ///
+    /// For a slow reader, several changes of one node are merged into one, so the reader needs no more memory than the
+    /// cache. A ``CacheChange/status(_:)`` is delivered after all changes that preceded it, so the first
+    /// ``CacheStatus/current`` means that the initial content is complete. Loops are independent. The sequence ends
+    /// when the iterating task is cancelled or the cache is closed, and throws when the session is over.
+    public var changes: some AsyncSequence<CacheChange, ZooKeeperError> & Sendable { core.changes }
 
     /// Stops updating the cache. The cached content stays readable.
     public func close() async {

@@ -5,7 +5,7 @@ public struct Command: Hashable, Sendable {
     /// The command's payload.
     public let data: [UInt8]
     /// When the command was published, in milliseconds since 1970 by the leader's clock.
-    public let publishedMilliseconds: Int64
+    package let publishedMilliseconds: Int64
     /// Whether an earlier run of this client started the command without acknowledging it. That run may have executed
     /// any part of the command.
     public let isRepeated: Bool
@@ -24,17 +24,19 @@ public struct Command: Hashable, Sendable {
     public var text: String { String(decoding: data, as: UTF8.self) }
 }
 
-/// The result of a command at one client, stored as JSON in that client's acknowledgement.
-public struct CommandResult: Codable, Hashable, Sendable, ConfigurationValue {
-    /// The text that the client's handler returned, or the description of its error.
-    public var text: String
-    /// Whether the command failed.
-    public var failed: Bool
+extension CommandChannel {
+    /// The result of a command at one client, stored as JSON in that client's acknowledgement.
+    public struct Reply: Codable, Hashable, Sendable, ConfigurationValue {
+        /// The text that the client's handler returned, or the description of its error.
+        public var text: String
+        /// Whether the command failed.
+        public var failed: Bool
 
-    /// Creates a result.
-    public init(_ text: String = "", failed: Bool = false) {
-        self.text = text
-        self.failed = failed
+        /// Creates a result.
+        package init(_ text: String = "", failed: Bool = false) {
+            self.text = text
+            self.failed = failed
+        }
     }
 }
 
@@ -51,39 +53,41 @@ package struct CommandProgress: Codable, Hashable, Sendable, ConfigurationValue 
     }
 }
 
-/// The state of a command, as a controller sees it.
-public struct CommandStatus: Hashable, Sendable {
-    /// One client's acknowledgement.
-    public struct Acknowledgement: Hashable, Sendable {
-        /// The client's name.
-        public let client: String
-        /// The result that the client reported; `nil` if the acknowledgement cannot be decoded.
-        public let result: CommandResult?
-        /// When the client acknowledged the command, in milliseconds since 1970 by the leader's clock.
-        public let milliseconds: Int64
+extension CommandChannel {
+    /// The state of a command, as a controller sees it.
+    public struct Status: Hashable, Sendable {
+        /// One client's acknowledgement.
+        public struct Acknowledgement: Hashable, Sendable {
+            /// The client's name.
+            public let client: String
+            /// The result that the client reported; `nil` if the acknowledgement cannot be decoded.
+            public let result: CommandChannel.Reply?
+            /// When the client acknowledged the command, in milliseconds since 1970 by the leader's clock.
+            package let milliseconds: Int64
+        }
+
+        /// A client that has not acknowledged yet.
+        public struct Pending: Hashable, Sendable {
+            /// The client's name.
+            public let client: String
+            /// Whether the client is online.
+            public let isOnline: Bool
+            /// Whether the client has started the command.
+            public let hasStarted: Bool
+        }
+
+        /// The command's sequence number.
+        public let number: Int32
+        /// The command's payload.
+        public let data: [UInt8]
+        /// When the command was published, in milliseconds since 1970 by the leader's clock.
+        package let publishedMilliseconds: Int64
+        /// The acknowledgements so far, sorted by client name.
+        public let acknowledged: [Acknowledgement]
+        /// The clients that have not acknowledged the command yet, sorted by name.
+        public let pending: [Pending]
+
+        /// Whether every client has acknowledged the command.
+        public var isComplete: Bool { pending.isEmpty }
     }
-
-    /// A client that has not acknowledged yet.
-    public struct Pending: Hashable, Sendable {
-        /// The client's name.
-        public let client: String
-        /// Whether the client is online.
-        public let isOnline: Bool
-        /// Whether the client has started the command.
-        public let hasStarted: Bool
-    }
-
-    /// The command's sequence number.
-    public let number: Int32
-    /// The command's payload.
-    public let data: [UInt8]
-    /// When the command was published, in milliseconds since 1970 by the leader's clock.
-    public let publishedMilliseconds: Int64
-    /// The acknowledgements so far, sorted by client name.
-    public let acknowledged: [Acknowledgement]
-    /// The clients that have not acknowledged the command yet, sorted by name.
-    public let pending: [Pending]
-
-    /// Whether every client has acknowledged the command.
-    public var isComplete: Bool { pending.isEmpty }
 }

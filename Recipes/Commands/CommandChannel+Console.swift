@@ -23,7 +23,7 @@ extension CommandChannel {
         let present = Set(names: try await self.names(below: online.path))
         return zip(names, nodes).compactMap { name, node in
             let path = NodePath.text(of: name, below: clientsPath)
-            guard let node, let progress: CommandProgress = client.decode(node.bytes, at: path, of: Self.recipe)
+            guard let node, let progress: CommandProgress = client.decode(node.bytes, at: path, of: .commandChannel)
             else { return nil }
             return Client(
                 name: name, applied: progress.applied, started: progress.started, isOnline: present.contains(name))
@@ -33,7 +33,7 @@ extension CommandChannel {
     /// The state of a command; `nil` if it is not kept any more.
     ///
     /// - Cost: five requests, and one more for each hundred clients.
-    public func status(of number: Int32) async throws(ZooKeeperError) -> CommandStatus? {
+    public func status(of number: Int32) async throws(ZooKeeperError) -> CommandChannel.Status? {
         guard let name = try await command(number) else { return nil }
         return try await status(of: name, among: try await clients())
     }
@@ -41,10 +41,10 @@ extension CommandChannel {
     /// Returns the status of the newest `limit` commands, oldest first.
     ///
     /// - Cost: two requests for each command.
-    public func statuses(limit: Int = 100) async throws(ZooKeeperError) -> [CommandStatus] {
+    public func statuses(limit: Int = 100) async throws(ZooKeeperError) -> [CommandChannel.Status] {
         let names = try await commands().suffix(max(0, limit))
         let clients = try await clients()
-        var statuses: [CommandStatus] = []
+        var statuses: [CommandChannel.Status] = []
         for name in names {
             if let status = try await status(of: name, among: clients) { statuses.append(status) }
         }
@@ -53,7 +53,7 @@ extension CommandChannel {
 
     private func status(
         of name: ContenderName, among clients: [Client]
-    ) async throws(ZooKeeperError) -> CommandStatus? {
+    ) async throws(ZooKeeperError) -> CommandChannel.Status? {
         let node = NodePath.text(of: name.text, below: commandsPath)
         let looks = try await client.read([.data(node), .children(node)])
         guard case .data(let command)? = looks.first, case .children(let names)? = looks.last else { return nil }
@@ -61,17 +61,17 @@ extension CommandChannel {
         let acknowledged = zip(names, nodes).compactMap { name, node in
             node.map {
                 // The caller sees a result that cannot be decoded as `nil`. Other libraries store no result.
-                CommandStatus.Acknowledgement(
-                    client: name, result: try? CommandResult(configurationBytes: $0.bytes),
+                CommandChannel.Status.Acknowledgement(
+                    client: name, result: try? CommandChannel.Reply(configurationBytes: $0.bytes),
                     milliseconds: $0.stat.ctime)
             }
         }
         let done = Set(names: names)
         let pending = clients.filter { $0.applied < name.sequence && !done.contains($0.name) }.map { client in
-            CommandStatus.Pending(
+            CommandChannel.Status.Pending(
                 client: client.name, isOnline: client.isOnline, hasStarted: client.started >= name.sequence)
         }
-        return CommandStatus(
+        return CommandChannel.Status(
             number: name.sequence, data: command.bytes, publishedMilliseconds: command.stat.ctime,
             acknowledged: acknowledged, pending: pending)
     }
@@ -160,61 +160,41 @@ extension CommandChannel {
     /// every client has acknowledged the command or it is removed.
     ///
     /// The sequence also ends when the iterating task is cancelled, and throws when the session is over.
-    public func progress(of number: Int32) -> Progress { Progress(channel: self, number: number) }
+    public func progress(of number: Int32) -> some AsyncSequence<CommandChannel.Status, ZooKeeperError> & Sendable {
+        FeedSequence { StatusFeed(channel: self, number: number) }
+    }
 
-    /// The sequence behind ``CommandChannel/progress(of:)``.
-    public struct Progress: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = CommandStatus
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
+    /// Follows the acknowledgements of one command.
+    private struct StatusFeed: Feed {
+        private let channel: CommandChannel
+        private let number: Int32
+        private var changes: Group.ChangeFeed?
+        private let following: SessionFollower
+        private var isOver = false
 
-        let channel: CommandChannel
-        let number: Int32
+        init(channel: CommandChannel, number: Int32) {
+            self.channel = channel
+            self.number = number
+            following = SessionFollower(reading: channel.path, from: channel.sessions)
+        }
 
-        /// Creates an iterator that starts with the command's current status.
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(channel: channel, number: number) }
-
-        /// An iterator over the statuses of one command.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            private let channel: CommandChannel
-            private let number: Int32
-            private var changes: Group.Changes.AsyncIterator?
-            private let following: SessionFollower
-            private var isOver = false
-
-            init(channel: CommandChannel, number: Int32) {
-                self.channel = channel
-                self.number = number
-                following = SessionFollower(reading: channel.path, from: channel.sessions)
-            }
-
-            /// The next status; `nil` at the end, and once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> CommandStatus? {
-                guard !isOver else { return nil }
-                return try await following.next { _ throws(ZooKeeperError) -> CommandStatus?? in
-                    // An error discards the iterator, so that the next look begins again.
-                    var changes = self.changes.take()
-                    if changes == nil {
-                        guard let name = try await channel.command(number) else { return .some(nil) }
-                        // Acknowledgements are children of the command's node, so they can be watched like the
-                        // members of a group.
-                        let node = NodePath.text(of: name.text, below: channel.commandsPath)
-                        changes = Group(following.client, at: node).changes.makeAsyncIterator()
-                    }
-                    guard try await changes?.next() != nil else { return .some(nil) }
-                    let status = try await channel.status(of: number)
-                    (self.changes, isOver) = (changes, status?.isComplete ?? true)
-                    return .some(status)
-                } ?? nil
-            }
-
-            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> CommandStatus? {
-                try await next()
-            }
+        mutating func next() async throws(ZooKeeperError) -> CommandChannel.Status? {
+            guard !isOver else { return nil }
+            return try await following.next { _ throws(ZooKeeperError) -> CommandChannel.Status?? in
+                // An error discards the iterator, so that the next look begins again.
+                var changes = self.changes.take()
+                if changes == nil {
+                    guard let name = try await channel.command(number) else { return .some(nil) }
+                    // Acknowledgements are children of the command's node, so they can be watched like the
+                    // members of a group.
+                    let node = NodePath.text(of: name.text, below: channel.commandsPath)
+                    changes = Group.ChangeFeed(group: Group(following.client, at: node))
+                }
+                guard try await changes?.next() != nil else { return .some(nil) }
+                let status = try await channel.status(of: number)
+                (self.changes, isOver) = (changes, status?.isComplete ?? true)
+                return .some(status)
+            } ?? nil
         }
     }
 }

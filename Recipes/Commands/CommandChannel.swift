@@ -25,8 +25,8 @@ import RecipeLayouts
 ///   and `path/online` is a ``Group`` of the running clients.
 /// - **Cancellation**: a client that is cancelled during a command leaves the command unacknowledged unless its handler
 ///   returns. A cancelled publication is withdrawn unless a client has acknowledged it.
-/// - **Session loss**: ``run(as:startingAt:timeout:_:)`` throws `holdLost`. With an `EnsembleClient`, the call instead
-///   resumes on the next session, after the last command that it acknowledged.
+/// - **Session loss**: ``run(as:startingAt:timeout:until:_:)`` throws `holdLost`. With an `EnsembleClient`, the call
+///   instead resumes on the next session, after the last command that it acknowledged.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's queue recipe, but every client reads every item. Storing the last applied number with the
 ///   acknowledgement follows replicated state machines.
@@ -69,9 +69,6 @@ public struct CommandChannel: Sendable {
         self.acl = acl
         self.limit = max(1, limit)
     }
-
-    /// The name of this recipe in events.
-    static let recipe = "command channel"
 
     // MARK: - Publishing
 
@@ -116,27 +113,24 @@ public struct CommandChannel: Sendable {
     private func make(
         _ data: [UInt8], _ id: AttemptID, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> ContenderName {
-        var mayExist = false
-        while true {
+        var write = UnconfirmedWrite()
+        let prefix = NodePath.text(of: "_c_\(id.text)-\(ContenderMarks.command)", below: commandsPath)
+        let name = try await attempt.until { () throws(ZooKeeperError) -> String? in
+            let found = try await write.find { () throws(ZooKeeperError) in
+                try await attempt.client.childrenIfPresent(of: commandsPath).first { $0.contains(id.text) }
+            }
+            if let found { return found }
             do throws(ZooKeeperError) {
-                do throws(ZooKeeperError) {
-                    if mayExist {
-                        let names = try await attempt.client.children(of: commandsPath).names
-                        if let own = names.first(where: { $0.contains(id.text) }) { return try accept(own, attempt) }
-                    }
-                    let node = try await attempt.client.create(
-                        NodePath.text(of: "_c_\(id.text)-\(ContenderMarks.command)", below: commandsPath), data,
-                        mode: .persistentSequential, acl: acl)
-                    return try accept(NodeName(ofNodeAt: node.path).text, attempt)
-                } catch let error where error.code == .noNode {
-                    mayExist = false
-                    try await attempt.makeParents(commandsPath, .persistent)
+                return try await write.send { () throws(ZooKeeperError) in
+                    let node = try await attempt.client.create(prefix, data, mode: .persistentSequential, acl: acl)
+                    return NodeName(ofNodeAt: node.path).text
                 }
-            } catch {
-                try await attempt.recover(from: error)
-                mayExist = true
+            } catch let error where error.code == .noNode {
+                try await attempt.makeParents(commandsPath, .persistent)
+                return nil
             }
         }
+        return try accept(name, attempt)
     }
 
     private func accept(_ text: String, _ attempt: Attempt) throws(ZooKeeperError) -> ContenderName {
@@ -145,7 +139,7 @@ public struct CommandChannel: Sendable {
             attempt.removePersistent(NodePath.text(of: text, below: commandsPath))
             throw ZooKeeperError(.sequenceExhausted, path: commandsPath)
         }
-        SequenceWarning.check(name.sequence, below: commandsPath, of: Self.recipe, attempt.client)
+        SequenceWarning.check(name.sequence, below: commandsPath, of: .commandChannel, attempt.client)
         return name
     }
 
@@ -162,25 +156,14 @@ public struct CommandChannel: Sendable {
     ///   - start: where a new client begins.
     ///   - timeout: how long to wait for another process with this name to leave. `nil` waits indefinitely, and zero
     ///     does not wait.
+    ///   - end: requests a graceful shutdown by returning or throwing. A command in progress is then finished and
+    ///     acknowledged, and the call returns.
     ///   - handler: executes one command. Its result is stored in the acknowledgement.
     /// - Throws: `badVersion` if another process has taken over the name; `holdLost` when the session is over; the
     ///   servers' error if they reject a handler's operations, in which case the command stays unacknowledged.
     public func run(
         as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
-        _ handler: (Command) async throws -> CommandOutcome
-    ) async throws {
-        try await RepeatedBody.track { runs in
-            try await run(as: name, startingAt: start, timeout: timeout, GracefulShutdown()) { command in
-                try await runs.run { try await handler(command) }
-            }
-        }
-    }
-
-    /// Executes the commands one by one until `end` returns. A command in progress is then finished and acknowledged,
-    /// and the call returns. It also returns when the task is cancelled.
-    public func run(
-        as name: String, startingAt start: Start = .next, timeout: Duration? = nil,
-        until end: @escaping @Sendable () async throws -> Void,
+        until end: (@Sendable () async throws -> Void)? = nil,
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
         try await RepeatedBody.track { runs in
@@ -223,7 +206,7 @@ public struct CommandChannel: Sendable {
         _ handler: (Command) async throws -> CommandOutcome
     ) async throws {
         var online = online
-        online.overrunWarning = OverrunWarning(recipe: Self.recipe, path: path)
+        online.overrunWarning = OverrunWarning(recipe: .commandChannel, path: path)
         try await online.withMembership(as: name, timeout: timeout) { _ in
             joined.fire(())
             let follower = CommandFollower(name, on: self)
@@ -237,7 +220,7 @@ public struct CommandChannel: Sendable {
                     } catch {
                         if await grace.isStop(error, on: client) { throw CancellationError() }
                         client.report(
-                            error, of: Self.recipe, at: path, "command \(command.number) is acknowledged as failed")
+                            error, of: .commandChannel, at: path, "command \(command.number) is acknowledged as failed")
                         outcome = CommandOutcome(error.descriptionForEvents, failed: true)
                     }
                     // A cancelled handler may have left out a part of its work.

@@ -125,7 +125,7 @@ final class CommandFollower {
     ) async throws(ZooKeeperError) {
         let done = CommandProgress(applied: number, started: progress.started)
         let path = NodePath.text(of: name, below: node)
-        var result = try CommandResult(outcome.text, failed: outcome.failed).bytes(for: path)
+        var result = try CommandChannel.Reply(outcome.text, failed: outcome.failed).bytes(for: path)
         var hasNode = true
         while true {
             let others = (hasNode ? [.create(path, result, acl: channel.acl)] : []) + outcome.operations
@@ -161,7 +161,7 @@ final class CommandFollower {
     /// Returns a short note to store in place of an oversized result; `nil` if the note would not be shorter.
     private func note(insteadOf result: [UInt8], _ failed: Bool) throws(ZooKeeperError) -> [UInt8]? {
         let text = "a result of \(result.count) bytes, which the servers did not take"
-        let note = try CommandResult(text, failed: failed).bytes(for: record)
+        let note = try CommandChannel.Reply(text, failed: failed).bytes(for: record)
         return note.count < result.count ? note : nil
     }
 

@@ -1,23 +1,25 @@
 import ConclaveClient
 public import ConclaveCore
 
-/// A subscriber's report that it has applied or refused a revision.
-///
-/// It is stored as one line in the subscriber's node: `<version> <zxid in hexadecimal> applied`, or `… refused
-/// <reason>`.
-public struct ConfigurationAcknowledgement: Hashable, Sendable {
-    /// The subscriber's name.
-    public let subscriber: String
-    /// The version of the acknowledged revision.
-    public let version: Int32
-    /// The transaction that wrote the revision.
-    public let zxid: Zxid
-    /// Why the subscriber refused the revision; `nil` if it applied the revision.
-    public let refusal: String?
+extension SharedConfiguration {
+    /// A subscriber's report that it has applied or refused a revision.
+    ///
+    /// It is stored as one line in the subscriber's node: `<version> <zxid in hexadecimal> applied`, or `… refused
+    /// <reason>`.
+    public struct Acknowledgement: Hashable, Sendable {
+        /// The subscriber's name.
+        public let subscriber: String
+        /// The version of the acknowledged revision.
+        public let version: Int32
+        /// The transaction that wrote the revision.
+        public let zxid: Zxid
+        /// Why the subscriber refused the revision; `nil` if it applied the revision.
+        public let refusal: String?
+    }
 }
 
 /// Keeps a subscriber's latest acknowledgement in its ephemeral node.
-struct Acknowledger<Value: ConfigurationValue> {
+struct Acknowledger<Value: Sendable> {
     private let shared: SharedConfiguration<Value>
     private let node: String
     private var answer: [UInt8]?

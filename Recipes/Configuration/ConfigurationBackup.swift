@@ -113,7 +113,7 @@ final class ConfigurationBackup: Sendable {
                 if warns {
                     sessions.session.report(
                         InvalidConfiguration("the node holds no value; check the path and the ensemble"),
-                        of: "configuration", at: path,
+                        of: .configuration, at: path,
                         "the default is used, and the backup file is renamed to \(file).deleted")
                 }
                 let slash = file.utf8.lastIndex(of: UInt8(ascii: "/"))
@@ -157,7 +157,7 @@ final class ConfigurationBackup: Sendable {
     private func fail(_ error: DiskError, _ consequence: String) {
         let problem = "\(error.path): \(error.message)"
         state.withLock { $0.problem = problem }
-        sessions.session.report(InvalidConfiguration(problem), of: "configuration", at: path, consequence)
+        sessions.session.report(InvalidConfiguration(problem), of: .configuration, at: path, consequence)
     }
 
     // MARK: - File format

@@ -13,7 +13,7 @@
 /// }
 /// try await kept.rollBack(to: 41)  // a new revision with the old value
 /// ```
-public struct ConfigurationOptions<Value: ConfigurationValue>: Sendable {
+public struct ConfigurationOptions<Value: Sendable>: Sendable {
     /// How many revisions are kept for rollback, including the current one. The maximum is 10,000. The default of 0
     /// begins no history, but continues an existing one with the last number that a publisher has given.
     ///

@@ -67,12 +67,12 @@ public struct ConfigurationSet: Sendable {
     /// - Throws: the error from `change`; `badArguments` for a key that is not a valid node name; the error of a failed
     ///   request. After `connectionLoss` the outcome is unknown.
     @discardableResult
-    public func update(_ change: (inout ConfigurationDraft) throws -> Void) async throws -> ConfigurationSnapshot {
+    public func update(_ change: (inout ConfigurationSet.Draft) throws -> Void) async throws -> ConfigurationSnapshot {
         var backoff = ConflictBackoff(on: sessions.runtime)
         while true {
             let current = try await current()
             backoff.willWrite(with: client)
-            var draft = ConfigurationDraft(content: current?.content ?? [:])
+            var draft = ConfigurationSet.Draft(content: current?.content ?? [:])
             try change(&draft)
             if let new = try await publish(draft.content, over: current) { return new }
             await backoff.conflicted()

@@ -6,7 +6,7 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
     /// The version's number. A rollback makes an earlier number current again.
     public let number: Int
     /// How many times the set has switched its current version, by publication or rollback.
-    public let pointerVersion: Int32
+    package let pointerVersion: Int32
     /// The zxid that made this version current. It grows with every publication and rollback.
     public let zxid: Zxid
     /// The values as bytes, by key. Swift treats canonically equivalent Unicode strings as equal, so if several keys
@@ -39,40 +39,42 @@ public struct ConfigurationSnapshot: Hashable, Sendable {
     }
 }
 
-/// An editable version of a ``ConfigurationSet`` that has not been published yet.
-public struct ConfigurationDraft: Sendable {
-    var content: [NodeName: [UInt8]]
+extension ConfigurationSet {
+    /// An editable version of a ``ConfigurationSet`` that has not been published yet.
+    public struct Draft: Sendable {
+        var content: [NodeName: [UInt8]]
 
-    /// The values as bytes, by key; see ``ConfigurationSnapshot/values``.
-    public var values: [String: [UInt8]] {
-        get { content.byText }
-        set {
-            for key in content.byText.keys where newValue[key] == nil { content[NodeName(key)] = nil }
-            for (key, bytes) in newValue { content[NodeName(key)] = bytes }
+        /// The values as bytes, by key; see ``ConfigurationSnapshot/values``.
+        public var values: [String: [UInt8]] {
+            get { content.byText }
+            set {
+                for key in content.byText.keys where newValue[key] == nil { content[NodeName(key)] = nil }
+                for (key, bytes) in newValue { content[NodeName(key)] = bytes }
+            }
         }
-    }
 
-    /// Sets one value.
-    ///
-    /// JSON fields that the type does not know are kept, as in ``SharedConfiguration/publish(_:expecting:)``. If that
-    /// is impossible, the call throws ``InvalidConfiguration``. To drop such fields, remove the key first.
-    public mutating func set<Value: ConfigurationValue>(_ key: String, to value: Value) throws {
-        try set(key, to: value, coding: .configuration)
-    }
+        /// Sets one value.
+        ///
+        /// JSON fields that the type does not know are kept, as in ``SharedConfiguration/publish(_:expecting:)``. If
+        /// that is impossible, the call throws ``InvalidConfiguration``. To drop such fields, remove the key first.
+        public mutating func set<Value: ConfigurationValue>(_ key: String, to value: Value) throws {
+            try set(key, to: value, coding: .configuration)
+        }
 
-    /// Sets a key to a `Codable` value; see ``ConfigurationValue``.
-    @_disfavoredOverload
-    public mutating func set<Value: Codable & Sendable>(_ key: String, to value: Value) throws {
-        try set(key, to: value, coding: .codableConfiguration)
-    }
+        /// Sets a key to a `Codable` value; see ``ConfigurationValue``.
+        @_disfavoredOverload
+        public mutating func set<Value: Codable & Sendable>(_ key: String, to value: Value) throws {
+            try set(key, to: value, coding: .codableConfiguration)
+        }
 
-    private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
-        let name = NodeName(key)
-        content[name] = try coding.bytes(publishing: value, over: content[name], in: "the key \(key)", isEdit: true)
-    }
+        private mutating func set<Value>(_ key: String, to value: Value, coding: ValueCoding<Value>) throws {
+            let name = NodeName(key)
+            content[name] = try coding.bytes(publishing: value, over: content[name], in: "the key \(key)", isEdit: true)
+        }
 
-    /// Removes a key.
-    public mutating func remove(_ key: String) { content[NodeName(key)] = nil }
+        /// Removes a key.
+        public mutating func remove(_ key: String) { content[NodeName(key)] = nil }
+    }
 }
 
 extension [NodeName: [UInt8]] {
@@ -88,52 +90,36 @@ extension ConfigurationSet {
     ///
     /// The sequence continues after a lost connection. It ends when the iterating task is cancelled, and throws when
     /// the session is over and no new session follows.
-    public var updates: Updates { Updates(set: self) }
+    public var updates: some AsyncSequence<ConfigurationSnapshot, ZooKeeperError> & Sendable {
+        FeedSequence { SnapshotFeed(set: self, pointer: NodeFollower(of: path, from: sessions)) }
+    }
 
-    /// The sequence behind ``ConfigurationSet/updates``.
-    public struct Updates: AsyncSequence, Sendable {
+    /// Follows the current version of a set.
+    private struct SnapshotFeed: Feed {
         let set: ConfigurationSet
+        let pointer: NodeFollower
+        var last: ConfigurationSnapshot?
 
-        /// Creates an iterator that starts with the current snapshot.
-        public func makeAsyncIterator() -> AsyncIterator {
-            AsyncIterator(set: set, pointer: NodeFollower(of: set.path, from: set.sessions))
-        }
-
-        /// An iterator over the snapshots of a configuration set.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            let set: ConfigurationSet
-            let pointer: NodeFollower
-            var last: ConfigurationSnapshot?
-
-            /// The next snapshot; `nil` once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> ConfigurationSnapshot? {
-                while let read = try await pointer.next() {
-                    guard read != nil else { continue }
-                    let current: ConfigurationSnapshot?
-                    do {
-                        current = try await set.current()
-                    } catch {
-                        if error.code == .cancelled { return nil }
-                        throw error
-                    }
-                    // Skip duplicates: a snapshot can be newer than the event that caused its read, and the next event
-                    // then yields it again. Compare the content too, because a rebuilt ensemble reuses zxids.
-                    guard var snapshot = current, snapshot.zxid != last?.zxid || snapshot.content != last?.content
-                    else { continue }
-                    let steps = last.map { Int(snapshot.pointerVersion &- $0.pointerVersion) } ?? 1
-                    last = snapshot
-                    snapshot.skipped = steps > 1 ? steps - 1 : 0
-                    return snapshot
+        mutating func next() async throws(ZooKeeperError) -> ConfigurationSnapshot? {
+            while let read = try await pointer.next() {
+                guard read != nil else { continue }
+                let current: ConfigurationSnapshot?
+                do {
+                    current = try await set.current()
+                } catch {
+                    if error.code == .cancelled { return nil }
+                    throw error
                 }
-                return nil
+                // Skip duplicates: a snapshot can be newer than the event that caused its read, and the next event
+                // then yields it again. Compare the content too, because a rebuilt ensemble reuses zxids.
+                guard var snapshot = current, snapshot.zxid != last?.zxid || snapshot.content != last?.content
+                else { continue }
+                let steps = last.map { Int(snapshot.pointerVersion &- $0.pointerVersion) } ?? 1
+                last = snapshot
+                snapshot.skipped = steps > 1 ? steps - 1 : 0
+                return snapshot
             }
-
-            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> ConfigurationSnapshot? {
-                try await next()
-            }
+            return nil
         }
     }
 }

@@ -23,7 +23,7 @@ import Synchronization
 ///   server sends no notification in that time, so noticing the refusal or a missed change can take 30 s.
 /// - **Closing**: the setting stops following on ``close()``, or when its last reference is released.
 /// - **Cost**: one request for each revision, and one every 30 s. Reading takes a lock and sends no request.
-public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
+public final class LiveConfiguration<Value: Sendable>: Sendable {
     /// A handle for the same node, with the same default and options, with which to publish or roll back.
     public let shared: SharedConfiguration<Value>
 
@@ -38,23 +38,40 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     ///   - path: the node; it need not exist.
     ///   - fallback: the value while nothing is published, and the source of missing fields. It is not validated.
     ///   - name: makes the setting a named replica, which can take part in a trial and answers each revision like
-    ///     ``SharedConfiguration/follow(as:_:)``. If an answer cannot be stored, the setting warns and keeps following.
-    ///     The name must be unique and have no slashes. A later replica with the same name takes it over.
+    ///     ``SharedConfiguration/follow(as:until:_:)``. If an answer cannot be stored, the setting warns and keeps
+    ///     following. The name must be unique and have no slashes. A later replica with the same name takes it over.
     ///   - options: history, backup file and validation. If the node is missing, the backup file is renamed to
     ///     end in `.deleted`.
     ///   - acl: the access control list of the nodes that answering and publishing create. A trial's publisher must be
     ///     allowed to read them.
     /// - Cost: with a name, five requests more for each revision, and one more every 30 s.
-    public init(
+    public convenience init(
         _ client: any SessionSource, at path: String, default fallback: Value, as name: String? = nil,
         options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
+    ) where Value: Codable {
+        self.init(
+            client, at: path, default: fallback, as: name, options: options, acl: acl, coding: .codableConfiguration)
+    }
+
+    /// Does the same for a type that is not `Codable`, and has its own conversions instead.
+    @_disfavoredOverload
+    public convenience init(
+        _ client: any SessionSource, at path: String, default fallback: Value, as name: String? = nil,
+        options: ConfigurationOptions<Value> = .init(), acl: [ACL] = .clientDefault
+    ) where Value: ConfigurationValue {
+        self.init(client, at: path, default: fallback, as: name, options: options, acl: acl, coding: .configuration)
+    }
+
+    private init(
+        _ client: any SessionSource, at path: String, default fallback: Value, as name: String?,
+        options: ConfigurationOptions<Value>, acl: [ACL], coding: ValueCoding<Value>
     ) {
-        var coding = ValueCoding<Value>.configuration
+        var coding = coding
         do {
-            coding = try .configuration(default: fallback)
+            coding = try coding.withDefault(fallback)
         } catch {
             client.session.report(
-                error, of: "configuration", at: path, "the default cannot be encoded, so it supplies no missing fields")
+                error, of: .configuration, at: path, "the default cannot be encoded, so it supplies no missing fields")
         }
         shared = SharedConfiguration(client, at: path, options: options, acl: acl, coding: coding)
         follower = LiveFollower(shared, default: fallback)
@@ -74,13 +91,14 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     /// The sequence ends when the iterating task is cancelled or the setting is closed, and throws when the session is
     /// over and no new session follows. It keeps the setting alive, and sends no request.
     public var values: some AsyncSequence<Value, ZooKeeperError> & Sendable {
-        CacheChanges(core: follower.progress).compactMap { [self] in if case .status = $0 { nil } else { value } }
+        follower.progress.changes.compactMap { [self] in if case .status = $0 { nil } else { value } }
     }
 
     /// The revision that ``value`` comes from outside a trial, or `nil` while it is the default.
     ///
-    /// ``ConfigurationRevision/isFromBackup`` tells a revision in the backup file from one that a server has sent.
-    public var revision: ConfigurationRevision<Value>? { follower.revision }
+    /// ``SharedConfiguration/Revision/isFromBackup`` tells a revision in the backup file from one that a server has
+    /// sent.
+    public var revision: SharedConfiguration<Value>.Revision? { follower.revision }
 
     /// How up to date ``value`` is.
     public var status: CacheStatus { follower.progress.status }
@@ -103,7 +121,9 @@ public final class LiveConfiguration<Value: ConfigurationValue>: Sendable {
     ///
     /// ``value`` changes when the server's notification arrives, which may be just after this call has returned.
     @discardableResult
-    public func update(_ change: @Sendable (inout Value) throws -> Void) async throws -> ConfigurationRevision<Value> {
+    public func update(_ change: @Sendable (inout Value) throws -> Void) async throws
+        -> SharedConfiguration<Value>.Revision
+    {
         let fallback = follower.fallback
         return try await shared.update(ifEmptied: revision?.value ?? fallback) { stored in
             var value = stored ?? fallback

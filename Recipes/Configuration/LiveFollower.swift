@@ -5,7 +5,7 @@ import Synchronization
 /// The state of a ``LiveConfiguration``, and the loop that updates it.
 ///
 /// The loop's task holds this object and not the setting, so that releasing the setting can cancel the task.
-final class LiveFollower<Value: ConfigurationValue>: Sendable {
+final class LiveFollower<Value: Sendable>: Sendable {
     /// The newest data in the node, and why it is not in use if it is invalid.
     typealias Stored = (node: NodeData, refusal: String?)
 
@@ -35,7 +35,7 @@ final class LiveFollower<Value: ConfigurationValue>: Sendable {
         progress.signalChange()
     }
 
-    var revision: ConfigurationRevision<Value>? { state.withLock { $0.valid?.revision } }
+    var revision: SharedConfiguration<Value>.Revision? { state.withLock { $0.valid?.revision } }
     /// What the node holds; `nil` if it has no value, or has not been read yet.
     var stored: Stored? { state.withLock { $0.stored } }
     /// Why the default is in use although the node holds a value.

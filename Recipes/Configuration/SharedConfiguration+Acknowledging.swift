@@ -28,25 +28,14 @@ extension SharedConfiguration {
     ///
     /// - Parameters:
     ///   - subscriber: a unique name without slashes. A later subscriber with the same name takes the name over.
+    ///   - end: requests a graceful shutdown by returning or throwing. A revision in progress is then finished, and
+    ///     acknowledged if there is a connection, before the call returns.
     ///   - apply: applies a revision. It is called for one revision at a time.
-    /// - Throws: `ZooKeeperError` when the session is over or an acknowledgement fails. Cancellation makes the call
-    ///   return.
+    /// - Throws: `ZooKeeperError` when the session is over or an acknowledgement fails.
     /// - Cost: see `docs/reference/RecipeCosts.md`.
     public func follow(
-        as subscriber: String, _ apply: (ConfigurationRevision<Value>) async throws -> Void
-    ) async throws(ZooKeeperError) {
-        try await RepeatedBody.track { runs throws(ZooKeeperError) in
-            try await follow(as: subscriber, GracefulShutdown()) { revision in
-                try await runs.run { try await apply(revision) }
-            }
-        }
-    }
-
-    /// Applies and acknowledges each new revision until `end` returns. A revision in progress is then finished, and
-    /// acknowledged if there is a connection, before the call returns.
-    public func follow(
-        as subscriber: String, until end: @escaping @Sendable () async throws -> Void,
-        _ apply: (ConfigurationRevision<Value>) async throws -> Void
+        as subscriber: String, until end: (@Sendable () async throws -> Void)? = nil,
+        _ apply: (SharedConfiguration<Value>.Revision) async throws -> Void
     ) async throws {
         try await RepeatedBody.track { runs in
             try await GracefulShutdown.run(at: end) { grace in
@@ -56,9 +45,10 @@ extension SharedConfiguration {
     }
 
     private func follow(
-        as subscriber: String, _ grace: GracefulShutdown, _ apply: (ConfigurationRevision<Value>) async throws -> Void
+        as subscriber: String, _ grace: GracefulShutdown,
+        _ apply: (SharedConfiguration<Value>.Revision) async throws -> Void
     ) async throws(ZooKeeperError) {
-        var (acknowledger, steps) = (try Acknowledger(subscriber, of: self), updates.makeAsyncIterator())
+        var (acknowledger, steps) = (try Acknowledger(subscriber, of: self), RevisionFeed(configuration: self))
         while let step = try await steps.step() {
             do {
                 try await grace.during(on: client) {
@@ -83,11 +73,11 @@ extension SharedConfiguration {
     /// Applies a revision, and returns why that has failed. Throws only if cancellation or shutdown interrupted
     /// `apply`.
     private func refusal(
-        of revision: ConfigurationRevision<Value>, _ grace: GracefulShutdown,
-        _ apply: (ConfigurationRevision<Value>) async throws -> Void
+        of revision: SharedConfiguration<Value>.Revision, _ grace: GracefulShutdown,
+        _ apply: (SharedConfiguration<Value>.Revision) async throws -> Void
     ) async throws(CancellationError) -> String? {
         do {
-            try await OverrunWarning(recipe: "configuration", path: path).watch(on: client) {
+            try await OverrunWarning(recipe: .configuration, path: path).watch(on: client) {
                 try await apply(revision)
             }
             // A cancelled closure may have applied only a part of the revision.
@@ -107,7 +97,7 @@ extension SharedConfiguration {
     ///
     /// - Cost: 1 request the first time, 3 afterwards.
     public func acknowledge(
-        _ revision: ConfigurationRevision<Value>, as subscriber: String, refusal: String? = nil
+        _ revision: SharedConfiguration<Value>.Revision, as subscriber: String, refusal: String? = nil
     ) async throws(ZooKeeperError) {
         var acknowledger = try Acknowledger(subscriber, of: self)
         acknowledger.note(version: revision.version, zxid: revision.zxid, refusal: refusal)
@@ -117,13 +107,13 @@ extension SharedConfiguration {
     /// Returns the latest acknowledgement of each live subscriber, sorted by name.
     ///
     /// - Cost: one request, and one for each hundred subscribers.
-    public func acknowledgements() async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {
+    public func acknowledgements() async throws(ZooKeeperError) -> [SharedConfiguration.Acknowledgement] {
         try await sessions.ask { client throws(ZooKeeperError) in try await acknowledgements(client) }
     }
 
     private func acknowledgements(
         _ client: ZooKeeperClient
-    ) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {
+    ) async throws(ZooKeeperError) -> [SharedConfiguration.Acknowledgement] {
         let names = try await client.childrenIfPresent(of: appliedPath)
         let nodes = try await client.dataOfMany(names.map { NodePath.text(of: $0, below: appliedPath) })
         return zip(names, nodes).compactMap { name, node in
@@ -131,7 +121,7 @@ extension SharedConfiguration {
         }
     }
 
-    private func acknowledgement(of name: String, in bytes: [UInt8]) -> ConfigurationAcknowledgement? {
+    private func acknowledgement(of name: String, in bytes: [UInt8]) -> SharedConfiguration.Acknowledgement? {
         guard let record = RecipeRecords.Acknowledgement(bytes) else {
             report(InvalidConfiguration("its data is not an acknowledgement"), "the subscriber \(name) is ignored")
             return nil
@@ -149,10 +139,10 @@ extension SharedConfiguration {
     /// - Throws: `deadlineExceeded`, whose message gives the number received; `cancelled`; `sessionExpired`.
     /// - Cost: the same as a ``ChildrenCache`` of the subscribers' nodes.
     public func answers(
-        to revision: ConfigurationRevision<Value>, from count: Int, timeout: Duration? = nil
-    ) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] {
+        to revision: SharedConfiguration<Value>.Revision, from count: Int, timeout: Duration? = nil
+    ) async throws(ZooKeeperError) -> [SharedConfiguration.Acknowledgement] {
         let (path, deadline) = (path, Deadline(after: timeout, on: sessions.runtime))
-        @Sendable func tooFew(_ answers: [ConfigurationAcknowledgement]) -> String {
+        @Sendable func tooFew(_ answers: [SharedConfiguration.Acknowledgement]) -> String {
             "\(answers.count) of \(count) subscribers have answered"
         }
         if deadline.isImmediate {
@@ -163,13 +153,13 @@ extension SharedConfiguration {
             return answers
         }
         let cache = ChildrenCache(sessions, at: appliedPath)
-        @Sendable func answers() -> [ConfigurationAcknowledgement] {
+        @Sendable func answers() -> [SharedConfiguration.Acknowledgement] {
             cache.nodes.compactMap { acknowledgement(of: String($0.name), in: $0.bytes) }.filter {
                 $0.zxid >= revision.zxid
             }
         }
         return try await deadline.limit {
-            (expiry: Expiry) async throws(ZooKeeperError) -> [ConfigurationAcknowledgement] in
+            (expiry: Expiry) async throws(ZooKeeperError) -> [SharedConfiguration.Acknowledgement] in
             for try await _ in cache.changes {
                 let answers = answers()
                 if answers.count >= count { return answers }

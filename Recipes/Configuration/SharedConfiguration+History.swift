@@ -10,17 +10,17 @@ extension SharedConfiguration {
     ///
     /// - Parameter limit: the maximum number of revisions to read.
     /// - Cost: one request for the names and one for each revision.
-    public func history(limit: Int = 100) async throws(ZooKeeperError) -> [ConfigurationRevision<Value>] {
+    public func history(limit: Int = 100) async throws(ZooKeeperError) -> [SharedConfiguration<Value>.Revision] {
         try await sessions.ask { client throws(ZooKeeperError) in try await history(limit, client) }
     }
 
     private func history(
         _ limit: Int, _ client: ZooKeeperClient
-    ) async throws(ZooKeeperError) -> [ConfigurationRevision<Value>] {
+    ) async throws(ZooKeeperError) -> [SharedConfiguration<Value>.Revision] {
         let parent = RevisionWrite.history(of: path)
         let names = try await client.childrenIfPresent(of: parent).sorted()
         let wanted = names.compactMap { VersionName($0) }.reversed().prefix(max(0, limit))
-        var revisions: [ConfigurationRevision<Value>] = []
+        var revisions: [SharedConfiguration<Value>.Revision] = []
         // Read the entries one at a time, because together they might exceed the size limit of a reply.
         for name in wanted {
             let omission = "version \(name.version) is left out of the history"
@@ -36,7 +36,7 @@ extension SharedConfiguration {
             do {
                 try RevisionWrite.requireUnaltered(node.stat, at: RevisionWrite.entry(name.version, of: path))
                 revisions.append(
-                    ConfigurationRevision(
+                    SharedConfiguration.Revision(
                         value: try value(of: node.bytes), version: name.version, zxid: node.stat.czxid,
                         writtenMilliseconds: node.stat.ctime))
             } catch {
@@ -58,7 +58,7 @@ extension SharedConfiguration {
     @discardableResult
     public func rollBack(
         to version: Int32, expecting expectation: Expectation = .anything
-    ) async throws -> ConfigurationRevision<Value> {
+    ) async throws -> SharedConfiguration<Value>.Revision {
         let entry = RevisionWrite.entry(version, of: path)
         let node = try await sessions.ask { client throws(ZooKeeperError) in try await client.dataIfPresent(at: entry) }
         guard let node else {
@@ -137,8 +137,8 @@ extension SharedConfiguration {
                 if case .version = expectation { throw ZooKeeperError(.noNode, path: path) }
                 return try await writeFirst(bytes, limit, attempt)
             } catch {
-                // A conflict means that another publisher has succeeded, so retrying cannot livelock. Only a conflict on
-                // the value itself shows that an expectation is not met.
+                // A conflict means that another publisher has succeeded, so retrying cannot livelock. Only a conflict
+                // on the value itself shows that an expectation is not met.
                 guard [.badVersion, .nodeExists, .noNode].contains(error.code),
                     expectation == .anything || expectation != .nothing && error.path != path,
                     backoff.conflicts < RecipeLimits.publications.value

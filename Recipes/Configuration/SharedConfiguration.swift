@@ -18,14 +18,14 @@ import Synchronization
 ///   slow subscriber misses are skipped and counted.
 /// - **Layout**: the value is the node's data; its version is the revision. Where a history is kept, `<path>/history`
 ///   has a node for each revision, named after its version in ten digits; `<path>/applied` has one for each subscriber
-///   that acknowledges. A trial uses `<path>/_replicas` and `<path>/_trial`. If the value's node has had children, it also gets the child `_pin`, which keeps the servers
-///   from deleting it as an empty container.
+///   that acknowledges. A trial uses `<path>/_replicas` and `<path>/_trial`. If the value's node has had children, it
+///   also gets the child `_pin`, which keeps the servers from deleting it as an empty container.
 /// - **Cancellation**: an update sequence ends. A cancelled publish has an unknown outcome.
 /// - **Session loss**: update sequences throw `sessionExpired`, or continue on the next session of an `EnsembleClient`.
 ///   ``lastKnownGood`` stays.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's watches, and the version numbers in its `Stat`.
-public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
+public final class SharedConfiguration<Value: Sendable>: Sendable {
     /// The state that the node must be in for a publication to succeed.
     public enum Expectation: Hashable, Sendable {
         /// The node may hold any revision, or be missing.
@@ -43,7 +43,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     }
 
     /// A revision with the data of its node, which may have fields that the value lacks.
-    typealias Valid = (revision: ConfigurationRevision<Value>, bytes: [UInt8])
+    typealias Valid = (revision: SharedConfiguration<Value>.Revision, bytes: [UInt8])
 
     let sessions: any SessionSource
     let path: String
@@ -69,7 +69,16 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     public convenience init(
         _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value> = .init(),
         acl: [ACL] = .clientDefault
-    ) {
+    ) where Value: Codable {
+        self.init(client, at: path, options: options, acl: acl, coding: .codableConfiguration)
+    }
+
+    /// Does the same for a type that is not `Codable`, and has its own conversions instead.
+    @_disfavoredOverload
+    public convenience init(
+        _ client: any SessionSource, at path: String, options: ConfigurationOptions<Value> = .init(),
+        acl: [ACL] = .clientDefault
+    ) where Value: ConfigurationValue {
         self.init(client, at: path, options: options, acl: acl, coding: .configuration)
     }
 
@@ -85,7 +94,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         backup = options.backupFile.map { ConfigurationBackup(file: $0, of: path, client) }
         guard let saved = backup?.load() else { return }
         do {
-            let revision = ConfigurationRevision(
+            let revision = SharedConfiguration.Revision(
                 value: try value(of: saved.bytes, version: saved.version, zxid: saved.zxid), version: saved.version,
                 zxid: saved.zxid, writtenMilliseconds: saved.writtenMilliseconds, isFromBackup: true)
             known.withLock { $0 = ((revision, saved.bytes), nil) }
@@ -99,7 +108,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     ///
     /// It is kept when the node is deleted or holds invalid data. It follows other publishers only while a task
     /// iterates over ``updates``, whereas a ``LiveConfiguration`` follows them by itself.
-    public var lastKnownGood: ConfigurationRevision<Value>? { lastValid?.revision }
+    public var lastKnownGood: SharedConfiguration<Value>.Revision? { lastValid?.revision }
     var lastValid: Valid? { known.withLock { $0?.valid } }
 
     /// A human-readable reason why the last read or write of the backup file failed; `nil` if it succeeded.
@@ -123,7 +132,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// - Parameter consistency: with `.latest`, the result reflects every revision that was published before the call.
     /// - Throws: `ZooKeeperError` from the request, or the decoding or validation error if the data is invalid.
     /// - Cost: one request.
-    public func current(consistency: ReadConsistency = .sequential) async throws -> ConfigurationRevision<Value>? {
+    public func current(consistency: ReadConsistency = .sequential) async throws -> SharedConfiguration<Value>.Revision?
+    {
         try await read(consistency).map { try revision(of: $0.node, from: $0.client) }
     }
 
@@ -150,7 +160,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     @discardableResult
     public func publish(
         _ value: Value, expecting expectation: Expectation = .anything
-    ) async throws -> ConfigurationRevision<Value> {
+    ) async throws -> SharedConfiguration<Value>.Revision {
         try options.validation?(value)
         let whole = try coding.bytes(publishing: value, over: nil, in: path)
         // Texts, numbers and bytes have no fields, so they are written without reading the node.
@@ -185,7 +195,7 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Publishes bytes that were derived from `old`. Returns `nil` if another client has written since.
     private func replace(
         _ old: NodeData?, with value: Value, as bytes: [UInt8], mayRetry: Bool = true
-    ) async throws(ZooKeeperError) -> ConfigurationRevision<Value>? {
+    ) async throws(ZooKeeperError) -> SharedConfiguration<Value>.Revision? {
         do throws(ZooKeeperError) {
             return try await publish(
                 value, as: bytes, expecting: old.map { .version($0.stat.version) } ?? .nothing,
@@ -200,10 +210,10 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     /// Publishes the given bytes, which decode to a value that has been validated.
     func publish(
         _ value: Value, as bytes: [UInt8], expecting expectation: Expectation, history: History = .possible
-    ) async throws(ZooKeeperError) -> ConfigurationRevision<Value> {
+    ) async throws(ZooKeeperError) -> SharedConfiguration<Value>.Revision {
         let client = client
         let stat = try await write(bytes, expecting: expectation, history, client)
-        let revision = ConfigurationRevision(
+        let revision = SharedConfiguration.Revision(
             value: value, version: stat.version, zxid: stat.mzxid, writtenMilliseconds: stat.mtime)
         learn((revision, bytes), from: client)
         return revision
@@ -223,14 +233,14 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
     @discardableResult
     public func update(
         _ change: @Sendable (Value?) throws -> Value
-    ) async throws -> ConfigurationRevision<Value> {
+    ) async throws -> SharedConfiguration<Value>.Revision {
         try await update(ifEmptied: nil, change)
     }
 
     /// - Parameter ifEmptied: the value to change if the node's value has been overwritten with empty data.
     func update(
         ifEmptied: Value?, _ change: @Sendable (Value?) throws -> Value
-    ) async throws -> ConfigurationRevision<Value> {
+    ) async throws -> SharedConfiguration<Value>.Revision {
         try await publishing.take(by: Deadline(after: nil, on: sessions.runtime), path: path)
         defer { publishing.pass() }
         var backoff = ConflictBackoff(on: sessions.runtime)
@@ -327,7 +337,8 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
         return node.stat.isOnlyParent && isPlaceholder(node)
     }
 
-    /// Returns whether the node was created empty and never written, as a parent is just before it gets its first child.
+    /// Returns whether the node was created empty and never written, as a parent is just before it gets its first
+    /// child.
     func isPlaceholder(_ node: NodeData) -> Bool {
         // If decoding empty data throws, the type has no value that is encoded as empty data.
         node.stat.version == 0 && node.bytes.isEmpty && (try? coding.bytes(value(of: []))) != []
@@ -335,14 +346,15 @@ public final class SharedConfiguration<Value: ConfigurationValue>: Sendable {
 
     /// Reports an error that is not thrown, and says what happens instead.
     func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
-        client.report(error, of: "configuration", at: path, consequence())
+        client.report(error, of: .configuration, at: path, consequence())
     }
 
     /// Decodes and validates a node that `client` has read, and remembers the revision.
     func revision(
-        of node: NodeData, from client: ZooKeeperClient, missed: ConfigurationRevision<Value>.Missed = (0, 0, false)
-    ) throws -> ConfigurationRevision<Value> {
-        let revision = ConfigurationRevision(
+        of node: NodeData, from client: ZooKeeperClient,
+        missed: SharedConfiguration<Value>.Revision.Missed = (0, 0, false)
+    ) throws -> SharedConfiguration<Value>.Revision {
+        let revision = SharedConfiguration.Revision(
             value: try value(of: node.bytes, version: node.stat.version, zxid: node.stat.mzxid),
             version: node.stat.version, zxid: node.stat.mzxid, writtenMilliseconds: node.stat.mtime, missed: missed)
         learn((revision, node.bytes), from: client)

@@ -12,7 +12,7 @@ public struct Contender: Hashable, Sendable {
     /// Whether the contender holds the lock now, because no earlier contender excludes it.
     public let isHolder: Bool
     /// When the contender joined the queue, in milliseconds since 1970 by the clock of the ensemble's leader.
-    public let sinceMilliseconds: Int64
+    package let sinceMilliseconds: Int64
     /// The session that owns the contender's node.
     public let session: SessionID
     /// The fencing token with which the contender holds, or will hold.

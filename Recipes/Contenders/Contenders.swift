@@ -13,7 +13,7 @@ public struct Contenders: Sendable {
     let acl: [ACL]
 
     /// The default limit of ``list(limit:)``.
-    public static let defaultListLimit = RecipeLimits.listedContenders.value
+    @usableFromInline package static let defaultListLimit = RecipeLimits.listedContenders.value
 
     /// Creates a view of the contenders below `path`.
     public init(_ client: any SessionSource, at path: String) {

@@ -40,7 +40,7 @@ extension ValueCoding<Int64> {
 extension Int64: ConfigurationValue {
     /// Decodes 8 big-endian bytes, as Curator's `DistributedAtomicLong` writes them, or 4. Empty data means 0.
     ///
-    /// Decimal text is refused. Use `Coded<Int>` for a number that people type.
+    /// Decimal text is refused. Use `Int` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
         try DecimalText.refuse(bytes, as: "Int64")
         self = try ValueCoding.counter.value(bytes)
@@ -54,7 +54,7 @@ extension Int32: ConfigurationValue {
     /// Decodes 4 big-endian bytes, as Curator's `SharedCount` and `DistributedAtomicInteger` write them. Empty data
     /// means 0.
     ///
-    /// Decimal text is refused. Use `Coded<Int>` for a number that people type.
+    /// Decimal text is refused. Use `Int` for a number that people type.
     public init(configurationBytes bytes: [UInt8]) throws {
         try DecimalText.refuse(bytes, as: "Int32")
         let bytes = DecimalText.unmarked(bytes)

@@ -11,7 +11,7 @@ enum DecimalText {
     static func refuse(_ bytes: [UInt8], as type: String) throws(InvalidConfiguration) {
         guard matches(bytes) else { return }
         throw InvalidConfiguration(
-            "the data is decimal text, but an \(type) is stored in binary; use Coded<Int> for a number that people type"
+            "the data is decimal text, but an \(type) is stored in binary; use Int for a number that people type"
         )
     }
 

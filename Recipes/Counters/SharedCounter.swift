@@ -99,7 +99,9 @@ public struct SharedCounter: Sendable {
 
     /// A sequence that yields the counter's current value, and then each newer value. A subscriber that falls behind
     /// skips to the newest, and learns how many values it missed. See ``SharedConfiguration/updates``.
-    public var updates: SharedConfiguration<Int64>.Updates { value.updates }
+    public var updates: some AsyncSequence<SharedConfiguration<Int64>.Revision, ZooKeeperError> & Sendable {
+        value.updates
+    }
 
     /// Applies `next`, which computes the new number from the current one or returns `nil` to leave it unchanged.
     private func change(

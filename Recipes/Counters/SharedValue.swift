@@ -20,7 +20,7 @@ public import ConclaveCore
 ///   With an `EnsembleClient`, reads and ``updates`` instead continue on the next session.
 /// - **Cancellation**: a write under way has an unknown outcome.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
-public struct SharedValue<Value: ConfigurationValue>: Sendable {
+public struct SharedValue<Value: Sendable>: Sendable {
     private let value: SharedConfiguration<Value>
 
     /// Creates a handle for the value at a path.
@@ -29,18 +29,25 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
     ///   - client: the session that reads and writes.
     ///   - path: the node; it need not exist yet.
     ///   - acl: the access control list of new nodes.
-    public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) {
+    public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault) where Value: Codable {
+        value = SharedConfiguration(client, at: path, acl: acl)
+    }
+
+    /// Does the same for a type that is not `Codable`, and has its own conversions instead.
+    @_disfavoredOverload
+    public init(_ client: any SessionSource, at path: String, acl: [ACL] = .clientDefault)
+    where Value: ConfigurationValue {
         value = SharedConfiguration(client, at: path, acl: acl)
     }
 
     /// The newest valid revision that this object has seen, available even without a connection; `nil` until it has
     /// seen one.
-    public var lastKnown: ConfigurationRevision<Value>? { value.lastKnownGood }
+    public var lastKnown: SharedConfiguration<Value>.Revision? { value.lastKnownGood }
 
     /// Reads the value and its version; `nil` if there is no node.
     ///
     /// - Throws: `ZooKeeperError`, or the decoding error if the data is invalid.
-    public func get() async throws -> ConfigurationRevision<Value>? { try await value.current() }
+    public func get() async throws -> SharedConfiguration<Value>.Revision? { try await value.current() }
 
     /// Stores an initial value, unless the node already holds a value.
     ///
@@ -56,14 +63,16 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
 
     /// Writes the value unconditionally. Among concurrent calls, the last write wins.
     @discardableResult
-    public func set(_ new: Value) async throws -> ConfigurationRevision<Value> { try await value.publish(new) }
+    public func set(_ new: Value) async throws -> SharedConfiguration<Value>.Revision { try await value.publish(new) }
 
     /// Writes the value if the node still has the expected version.
     ///
     /// - Returns: the new revision; `nil` if the version differed, in which case nothing has changed.
     /// - Throws: `noNode` if there is no node; after `connectionLoss` the outcome is unknown.
     @discardableResult
-    public func compareAndSet(_ new: Value, expecting version: Int32) async throws -> ConfigurationRevision<Value>? {
+    public func compareAndSet(_ new: Value, expecting version: Int32) async throws -> SharedConfiguration<Value>
+        .Revision?
+    {
         do {
             return try await value.publish(new, expecting: .version(version))
         } catch let error as ZooKeeperError where error.code == .badVersion {
@@ -74,11 +83,14 @@ public struct SharedValue<Value: ConfigurationValue>: Sendable {
     /// Replaces the value with one derived from it. Retries whenever another client has written in between; see
     /// ``SharedConfiguration/update(_:)``.
     @discardableResult
-    public func update(_ change: @Sendable (Value?) throws -> Value) async throws -> ConfigurationRevision<Value> {
+    public func update(_ change: @Sendable (Value?) throws -> Value) async throws -> SharedConfiguration<Value>.Revision
+    {
         try await value.update(change)
     }
 
     /// A sequence that yields the current value, and then each newer value. A subscriber that falls behind skips to the
     /// newest, and learns how many values it missed. See ``SharedConfiguration/updates``.
-    public var updates: SharedConfiguration<Value>.Updates { value.updates }
+    public var updates: some AsyncSequence<SharedConfiguration<Value>.Revision, ZooKeeperError> & Sendable {
+        value.updates
+    }
 }

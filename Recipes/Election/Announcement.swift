@@ -8,10 +8,6 @@ import ConclaveCore
 /// token, although the new node has another `czxid`. For observers, the same transaction therefore stores a note,
 /// `<node name> <token>`, as the data of the election's node. The note is no child, because Curator takes every child
 /// for a candidate. Only if the election's node cannot take the note does it go into ``HandOver/recordName``.
-///
-/// Observers of earlier releases report the new `czxid` as the token, so the next leader raises its term above it. That
-/// leader keeps its term if a latch may be waiting, because a ``TermChange`` would add the child after all. The
-/// leaders' own tokens rise either way, since an announcement does not change the order of the terms.
 struct Announcement {
     let hold: Hold
     let identity: [UInt8]
@@ -85,17 +81,6 @@ struct Announcement {
         }
     }
 
-    /// Returns the zxid at which an announcement last replaced a leader's node, or `nil` if none has.
-    ///
-    /// - Parameter asked: the pending read of the election's node, if the caller has already sent it in a pipeline.
-    static func latestReplacement(in election: String, with client: ZooKeeperClient, asked: Pending<NodeData>?)
-        async throws(ZooKeeperError)
-        -> Zxid?
-    {
-        let node = if let asked { try await asked.value() } else { try await client.data(at: election) }
-        return Note(node.bytes) == nil ? nil : node.stat.mzxid
-    }
-
     /// Returns the fencing token of the first contender, for an observer: the noted token if an announcement re-created
     /// the node, and otherwise its `czxid`. It costs a request only if a leader's node has been written.
     static func token(ofNodeAt path: String, _ stat: Stat, with client: ZooKeeperClient) async throws(ZooKeeperError)
@@ -108,7 +93,7 @@ struct Announcement {
     private static func notedToken(of node: CandidateNode, with client: ZooKeeperClient) async throws(ZooKeeperError)
         -> FencingToken?
     {
-        // Release a745ac62 always stores the note in the hand-over record.
+        // The note is in the hand-over record if the election's node could not take it.
         let places = try await client.dataOfMany([node.parent, node.sibling(HandOver.recordName)])
         return places.compactMap { $0.flatMap { Note($0.bytes) } }.first { $0.name == node.name.text }?.token
     }

@@ -82,7 +82,7 @@ package struct CandidateNode: Sendable {
 
     /// Makes the candidate rejoin at the end of the queue, where no latch watches it, by deleting its node.
     ///
-    /// Conclave's candidates of all releases rejoin at once, with a UUID of which only the second half differs. A
+    /// Conclave's candidates rejoin at once, with a UUID of which only the second half differs. A
     /// `LeaderLatch` rejoins under a new UUID when its predecessor leaves.
     ///
     /// - Parameter leader: the node of the leader, without which nothing is deleted.
@@ -100,7 +100,7 @@ package struct CandidateNode: Sendable {
     /// The node with which the same candidate has rejoined the election after losing this node.
     func rejoined(among names: [String]) -> CandidateNode? {
         let stablePrefix = name.text.prefix("_c_00000000-0000-0000".count)
-        let found = names.first { $0.hasPrefix(stablePrefix) && HandOver.id(of: $0) != nil }
+        let found = names.first { $0.hasPrefix(stablePrefix) && AttemptID.text(in: $0) != nil }
         return found.flatMap { CandidateNode(at: sibling($0)) }
     }
 
@@ -142,6 +142,6 @@ package struct CandidateNode: Sendable {
     /// Reports to the client's instruments that an operation was skipped because of a possible latch, or may have
     /// stalled one.
     func warn(_ reason: String, through client: ZooKeeperClient) {
-        client.tell(RecipeEvent(.failed, of: "election", at: parent, reason: reason))
+        client.tell(RecipeEvent(.failed, of: .election, at: parent, reason: reason))
     }
 }

@@ -1,6 +1,5 @@
 import ConclaveClient
 import ConclaveCore
-import RecipeLayouts
 
 /// A candidate in an election. It queues like the contender of a lock, and adds the candidate's side of a
 /// ``HandOver``: it takes the leader's place when the leader offers it, and it keeps terms increasing afterwards.
@@ -15,20 +14,9 @@ final class ElectionContender: LockContender {
     private var isTakeoverRefused = false
     /// The name of the node that a term renewal in progress may have created.
     private var renewal: ContenderName?
-    /// Whether the candidate has waited without getting a receipt, so that a leader may have replaced its node since.
-    /// It is `false` while a latch may be waiting, beside which no term is renewed for an ``Announcement``.
-    private var mayFollowAnnouncement = false
-    /// The read of the election's node that was sent behind the last listing. If that listing shows the candidate as
-    /// first, the read shows every announcement of the earlier leaders.
-    private var electionNode: Pending<NodeData>?
-
-    override func willList(in pipeline: inout Pipeline) {
-        electionNode = mayFollowAnnouncement ? pipeline.data(at: attempt.path) : nil
-    }
 
     override func listed(_ names: [String], special: [String], for own: ContenderName) {
         (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
-        if mayFollowAnnouncement, names.contains(where: Self.mayBeLatch) { mayFollowAnnouncement = false }
         guard !isTakeoverRefused, special.contains(where: HandOver.isOffer),
             let leader = names.lazy.compactMap(ContenderName.init).min(),
             let name = HandOver.offerName(from: leader.text, to: own.text), names.contains(name)
@@ -37,7 +25,6 @@ final class ElectionContender: LockContender {
     }
 
     override func wait(_ own: inout Node, behind predecessor: ContenderName?) async throws(ZooKeeperError) -> Bool {
-        electionNode = nil
         if let offer, predecessor != nil {
             own = try await takeOver(from: offer.leader, offer: offer.name, own) ?? own
             return false
@@ -45,22 +32,20 @@ final class ElectionContender: LockContender {
         let isFirst = try await super.wait(&own, behind: predecessor)
         // A predecessor gives a receipt only if its term is lower than this candidate's, so no renewal is needed.
         if isFirst { hasHandOverRecord = false }
-        mayFollowAnnouncement = !isFirst
         return isFirst
     }
 
     /// Looks for the node of a takeover whose reply was lost. That node has the next id.
     override func findReplacement(of own: inout Node) async throws(ZooKeeperError) -> Bool {
         let new = mayHaveTakenOver ? try await find(id.next) : nil
-        (mayHaveTakenOver, electionNode) = (false, nil)
+        mayHaveTakenOver = false
         if let new { (own, id) = (Node(name: new.name, czxid: new.czxid, isReplacement: true), id.next) }
         return new != nil
     }
 
     override func prepareGrant(_ own: inout Node) async throws(ZooKeeperError) -> Outcome {
-        defer { electionNode = nil }
         let outcome = try await super.prepareGrant(&own)
-        guard outcome == .first, hasHandOverRecord || mayFollowAnnouncement else { return outcome }
+        guard outcome == .first, hasHandOverRecord else { return outcome }
         guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else { return .first }
         renewal = successor
         let renewed = try await renewTerm(own, as: successor)
@@ -76,10 +61,6 @@ final class ElectionContender: LockContender {
         if let renewal { attempt.remove(node(renewal.text)) }
     }
 
-    private static func mayBeLatch(_ name: String) -> Bool {
-        !ContenderMarks.hasMarkedID(name.utf8) && ContenderName(name)?.isCandidate == true
-    }
-
     /// Accepts the leader's offer. One transaction deletes the offer, the leader's node and this candidate's node, and
     /// creates a node with the next id and the leader's sequence number.
     ///
@@ -91,21 +72,21 @@ final class ElectionContender: LockContender {
         do throws(ZooKeeperError) {
             let replaced = [offer, leader.text, own.name.text]
             let stat = try await TermChange(attempt: attempt, identity: identity, replaced: replaced, new: new).commit()
-            (mayHaveTakenOver, mayFollowAnnouncement, id) = (false, false, id.next)
+            (mayHaveTakenOver, id) = (false, id.next)
             return try accept(new, stat).map { Node(name: $0.name, czxid: $0.czxid, isReplacement: true) }
         } catch {
             if error.isOutcomeUnknown || error.isSessionOver || error.code.isWorthReconnecting { throw error }
             mayHaveTakenOver = false
             // `noNode` and `nodeExists` only mean that this offer is out of date, so a later offer may succeed.
             isTakeoverRefused = error.code != .noNode && error.code != .nodeExists
-            if isTakeoverRefused { client.report(error, of: "election", at: attempt.path, "a hand-over is declined") }
+            if isTakeoverRefused { client.report(error, of: .election, at: attempt.path, "a hand-over is declined") }
             return nil
         }
     }
 
-    /// Makes this candidate's term higher than every token that a hand-over or an announcement has put before it.
+    /// Makes this candidate's term higher than every token that a hand-over has put before it.
     ///
-    /// A node that is older than either is replaced by a new node with the same sequence number.
+    /// A node that is older than the hand-over is replaced by a new node with the same sequence number.
     ///
     /// - Returns: the node with which to lead, or `nil` if another client has deleted the candidate's node.
     private func renewTerm(_ own: Node, as successor: ContenderName) async throws(ZooKeeperError) -> Node? {
@@ -135,18 +116,15 @@ final class ElectionContender: LockContender {
         }
     }
 
-    /// Replaces the candidate's node if it is older than the latest hand-over or announcement, and returns the new
+    /// Replaces the candidate's node if it is older than the latest hand-over, and returns the new
     /// node's `Stat`. If the node is newer, so are all nodes behind it, and the hand-over record is deleted.
     private func replaceIfOvertaken(_ own: Node, by new: String) async throws(ZooKeeperError) -> Stat? {
-        let record = hasHandOverRecord ? try await client.exists(node(HandOver.recordName)) : nil
-        let announcement =
-            mayFollowAnnouncement
-            ? try await Announcement.latestReplacement(in: attempt.path, with: client, asked: electionNode.take()) : nil
-        if own.czxid < max(announcement ?? .zero, record?.mzxid ?? .zero) {
+        guard let record = try await client.exists(node(HandOver.recordName)) else { return nil }
+        if own.czxid < record.mzxid {
             return try await TermChange(attempt: attempt, identity: identity, replaced: [own.name.text], new: new)
                 .commit()
         }
-        if let record, own.czxid > record.mzxid {
+        if own.czxid > record.mzxid {
             HandOver.removeRecord(of: attempt.path, version: record.version, with: client)
         }
         return nil

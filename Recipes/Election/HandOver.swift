@@ -39,10 +39,7 @@ package enum HandOver {
     }
 
     /// Deletes the record of an election in the background, if it still has this version.
-    ///
-    /// - Returns: a task that ends after the first attempt.
-    @discardableResult
-    static func removeRecord(of election: String, version: Int32, with client: ZooKeeperClient) -> Task<Void, Never> {
+    static func removeRecord(of election: String, version: Int32, with client: ZooKeeperClient) {
         client.cleaner.repair("remove the record of a hand-over", at: election) { client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
                 try await client.delete(NodePath.text(of: recordName, below: election), version: version)
@@ -54,18 +51,12 @@ package enum HandOver {
 
     /// The name of an offer from the leader to the candidate.
     package static func offerName(from leader: String, to candidate: String) -> String? {
-        guard let leader = id(of: leader), let candidate = id(of: candidate) else { return nil }
+        guard let leader = AttemptID.text(in: leader), let candidate = AttemptID.text(in: candidate) else { return nil }
         return "_o_\(leader)-\(candidate)-offer"
     }
 
     /// Whether the child with this name is an offer.
     package static func isOffer(_ name: String) -> Bool { name.utf8.starts(with: "_o_".utf8) }
-
-    /// Returns the UUID in a contender's name, or `nil` if the name does not have the form `_c_<uuid>-…`.
-    package static func id(of name: String) -> String? {
-        guard name.hasPrefix("_c_"), name.utf8.count > 39 else { return nil }
-        return String(decoding: name.utf8.dropFirst(3).prefix(36), as: UTF8.self)
-    }
 
     /// Returns the name of a node that replaces `name` in the queue: it has the same sequence number and a new id.
     package static func successor(of name: ContenderName, attempt: AttemptID) -> String {

@@ -11,38 +11,18 @@ extension LeadershipTerm {
 
     /// Offers leadership to the candidate at `path`. Returns `false` if it is gone or does not accept in time.
     ///
-    /// A candidate of an earlier release can accept only if the hand-over record exists, so the offer creates it. Every
-    /// takeover raises the record's version or deletes it. A record with version 0 is therefore not needed afterwards.
-    func offer(to path: String, for patience: Duration, _ open: OpenOffer) async throws(ZooKeeperError) -> Bool {
-        do {
-            if try await awaitTakeover(by: path, for: patience, open) { return true }
-        } catch {
-            if !error.isSessionOver { HandOver.removeRecord(of: hold.parent, version: 0, with: hold.client) }
-            throw error
-        }
-        await hold.client.wait(for: HandOver.removeRecord(of: hold.parent, version: 0, with: hold.client))
-        return false
-    }
-
-    /// Makes the offer, and returns whether the candidate has accepted it.
-    ///
     /// The transaction of the offer also writes the candidate's own node, with the data that it had. That wakes the
     /// candidate. If a latch may be watching that node, the candidate first moves away from it; see ``CandidateNode``.
-    private func awaitTakeover(by path: String, for patience: Duration, _ open: OpenOffer) async throws(ZooKeeperError)
+    func offer(to path: String, for patience: Duration, _ open: OpenOffer) async throws(ZooKeeperError)
         -> Bool
     {
         guard let first = CandidateNode(at: path) else { return false }
-        let (hold, acl, record) = (hold, acl, NodePath.text(of: HandOver.recordName, below: hold.parent))
+        let hold = hold
         return try await Attempt.run(hold.client, at: hold.parent) { attempt throws(ZooKeeperError) in
             let client = hold.client
             var candidate = first
             var offer = self.offerPath(to: candidate)
             do throws(ZooKeeperError) {
-                do throws(ZooKeeperError) {
-                    try await client.create(record, [], mode: .persistent, acl: acl)
-                } catch let error where error.code == .nodeExists {
-                    // The record of an earlier hand-over can be reused, because each takeover writes it again.
-                }
                 let deadline = client.runtime.now.advanced(by: patience)
                 var outcome = try await self.make(offer, to: candidate, open)
                 // An earlier hand-over may have moved the candidate since the caller listed it.

@@ -78,8 +78,8 @@ public final class LeadershipTerm: Sendable {
     /// candidate does not take over, this client remains the leader. Fencing tokens keep increasing across a hand-over.
     ///
     /// If the client directly behind the candidate could be Curator's `LeaderLatch`, the candidate first moves to the
-    /// end of the queue. It stays there if it does not take over. `docs/reference/Upgrading.md` says which other
-    /// clients look like a latch.
+    /// end of the queue. It stays there if it does not take over. Any candidate that is not Conclave's and has a
+    /// name like Curator's counts as a latch.
     ///
     /// - Parameters:
     ///   - candidate: one of ``MasterElection/candidates(limit:)``.

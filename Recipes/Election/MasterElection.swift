@@ -22,7 +22,7 @@ public import ConclaveCore
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: ZooKeeper's recipe for leader election; Curator's layout.
 public struct MasterElection: Sendable {
-    /// What ``run(_:)`` does after the body has finished a term.
+    /// What ``run(until:_:)`` does after the body has finished a term.
     public enum NextStep: Hashable, Sendable {
         /// Queue again, behind the candidates that wait.
         case competeAgain
@@ -56,7 +56,7 @@ public struct MasterElection: Sendable {
 
     /// Waits to be elected, runs the body for one term, and resigns.
     ///
-    /// Prefer this method to `run(_:)` if you want to lead for only one term, or to handle its loss yourself.
+    /// Prefer this method to `run(until:_:)` if you want to lead for only one term, or to handle its loss yourself.
     ///
     /// The body runs in a child task that is cancelled when the term is lost or the caller is cancelled; the call
     /// returns only when the body has ended.
@@ -78,46 +78,44 @@ public struct MasterElection: Sendable {
     /// The usual way to lead is a ``Singleton``, which also restarts a body that has thrown. Here, the client rejoins
     /// the election only if it loses its term, or if the body returns `.competeAgain`.
     ///
-    /// The call returns when the body returns ``NextStep/stop``. It throws when the body throws, when the task is
-    /// cancelled, or when the session is over and no new session follows. However, if the term has been lost, the
+    /// The call returns when the body returns ``NextStep/stop``, and when the task is cancelled. It throws when the
+    /// body throws, or when the session is over and no new session follows. However, if the term has been lost, the
     /// body's error is treated as a result of that loss, and is only reported to the client's instruments.
-    public func run(_ body: (LeadershipTerm) async throws -> NextStep) async throws {
-        var term = try await campaign()
-        while try await term.hold.scopeUnlessLost({ try await body(term) }) != .stop {
-            do throws(ZooKeeperError) {
-                // After a loss, the next campaign waits for a connection, or throws if the session is over.
-                term = try await campaign()
-            } catch {
-                // The body has run, so the call has had an effect.
-                throw error.afterWrite()
+    ///
+    /// - Parameters:
+    ///   - end: requests a graceful shutdown by returning or throwing. No new term begins then, and the call resigns
+    ///     and returns once a running body has finished.
+    ///   - body: the work of one term. A body that would run forever must observe the shutdown itself.
+    public func run(
+        until end: (@Sendable () async throws -> Void)? = nil, _ body: (LeadershipTerm) async throws -> NextStep
+    ) async throws {
+        try await GracefulShutdown.run(at: end) { grace in
+            var term = try await campaign()
+            while try await lead(term, grace, body) != .stop {
+                do throws(ZooKeeperError) {
+                    // After a loss, the next campaign waits for a connection, or throws if the session is over.
+                    term = try await campaign()
+                } catch {
+                    // The body has run, so the call has had an effect.
+                    throw error.afterWrite()
+                }
             }
         }
     }
 
-    /// Takes part in the election like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term
-    /// begins and a running body may finish. Then the call resigns and returns. It also returns when the task is
-    /// cancelled.
-    ///
-    /// Prefer this method if a shutdown should let the leader finish its work instead of cancelling it.
-    ///
-    /// - Parameters:
-    ///   - end: requests the shutdown by returning or throwing.
-    ///   - body: as in ``run(_:)``. A body that would run forever must observe the shutdown itself.
-    public func run(
-        until end: @escaping @Sendable () async throws -> Void,
-        _ body: (LeadershipTerm) async throws -> NextStep
-    ) async throws {
-        try await GracefulShutdown.run(at: end) { grace in
-            try await run { term in try await grace.during(on: term.hold.client) { try await body(term) } }
-        }
+    /// Runs the body for one term, and resigns. Returns `nil` if the term was lost.
+    func lead<R>(_ term: LeadershipTerm, _ grace: GracefulShutdown, _ body: (LeadershipTerm) async throws -> R)
+        async throws -> R?
+    {
+        try await term.hold.scopeUnlessLost { try await grace.during(on: term.hold.client) { try await body(term) } }
     }
 
     // MARK: - By handle
 
     /// Waits to be elected, and returns the term.
     ///
-    /// Prefer this method to `run(_:)` only if the term must outlive a closure. You must then keep a reference to the
-    /// term, stop your work when its `lost()` returns, and call its `resign()` when you are done.
+    /// Prefer this method to `run(until:_:)` only if the term must outlive a closure. You must then keep a reference to
+    /// the term, stop your work when its `lost()` returns, and call its `resign()` when you are done.
     ///
     /// - Parameters:
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
@@ -145,9 +143,9 @@ public struct MasterElection: Sendable {
     private func hold(
         patience: BlockingMode, deadline: Deadline, report: PositionReport? = nil
     ) async throws(ZooKeeperError) -> Hold? {
-        if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: "election") }
+        if let firstCome { return try await firstCome.acquire(patience: patience, deadline: deadline, as: .election) }
         return try await contenders.acquire(
-            .latch, patience: patience, deadline: deadline, report: report, as: "election",
+            .latch, patience: patience, deadline: deadline, report: report, as: .election,
             using: ElectionContender.self)
     }
 

@@ -1,89 +1,72 @@
 import ConclaveClient
 public import ConclaveCore
 
-/// A client's current role in an election.
-public enum Role: Sendable {
-    /// The client is waiting to be elected.
-    case candidate
-    /// The client leads for this term. If it resigns the term, the sequence competes again.
-    case leader(LeadershipTerm)
-    /// The client no longer leads. The value is the reason for the loss, or `nil` after a resignation.
-    case deposed(HoldLoss?)
+extension MasterElection {
+    /// A client's current role in an election.
+    public enum Role: Sendable {
+        /// The client is waiting to be elected.
+        case candidate
+        /// The client leads for this term. If it resigns the term, the sequence competes again.
+        case leader(LeadershipTerm)
+        /// The client no longer leads. The value is the reason for the loss, or `nil` after a resignation.
+        case deposed(HoldLoss?)
+    }
 }
 
 extension MasterElection {
     /// A sequence that takes part in the election while you iterate over it, and yields each change of role.
     ///
-    /// Prefer it to `run(_:)` if your code reacts to events. You must then stop the leader's work yourself when the
-    /// sequence yields `deposed`.
+    /// Prefer it to `run(until:_:)` if your code reacts to events. You must then stop the leader's work yourself when
+    /// the sequence yields `deposed`.
     ///
     /// The roles always come in the order `candidate`, `leader`, `deposed`, and then `candidate` again. Each iterator
     /// is a separate candidacy, which ends when the iterating task is cancelled or the iterator is dropped. The
     /// sequence throws when the session is over and no new session follows.
-    public var roles: Roles { Roles(election: self) }
+    public var roles: some AsyncSequence<MasterElection.Role, ZooKeeperError> & Sendable {
+        FeedSequence { RoleFeed(election: self) }
+    }
 
-    /// The sequence behind ``MasterElection/roles``.
-    public struct Roles: AsyncSequence, Sendable {
-        /// What the sequence yields.
-        public typealias Element = Role
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
+    /// Competes in the election as a separate candidate, and yields each change of its role.
+    private struct RoleFeed: Feed {
+        private enum Position {
+            case outside
+            case candidate
+            case leader(LeadershipTerm)
+            case ended
+        }
 
-        let election: MasterElection
+        private let election: MasterElection
+        private var position = Position.outside
 
-        /// Returns an iterator that takes part in the election as a separate candidate.
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(election: election) }
+        init(election: MasterElection) { self.election = election }
 
-        /// An iterator that competes in the election and yields each change of its role.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            private enum Position {
-                case outside
-                case candidate
-                case leader(LeadershipTerm)
-                case ended
-            }
-
-            private let election: MasterElection
-            private var position = Position.outside
-
-            init(election: MasterElection) { self.election = election }
-
-            /// The next change of role; `nil` once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> Role? {
-                switch position {
-                case .outside:
-                    position = .candidate
-                    return .candidate
-                case .candidate:
-                    do {
-                        let term = try await election.campaign()
-                        position = .leader(term)
-                        return .leader(term)
-                    } catch {
-                        position = .ended
-                        guard error.code != .cancelled else { return nil }
-                        throw error
-                    }
-                case .leader(let term):
-                    do {
-                        let loss = try await term.lost()
-                        position = .outside
-                        return .deposed(loss)
-                    } catch {
-                        position = .ended
-                        await term.resign()
-                        return nil
-                    }
-                case .ended:
+        mutating func next() async throws(ZooKeeperError) -> MasterElection.Role? {
+            switch position {
+            case .outside:
+                position = .candidate
+                return .candidate
+            case .candidate:
+                do {
+                    let term = try await election.campaign()
+                    position = .leader(term)
+                    return .leader(term)
+                } catch {
+                    position = .ended
+                    guard error.code != .cancelled else { return nil }
+                    throw error
+                }
+            case .leader(let term):
+                do {
+                    let loss = try await term.lost()
+                    position = .outside
+                    return .deposed(loss)
+                } catch {
+                    position = .ended
+                    await term.resign()
                     return nil
                 }
-            }
-
-            /// Returns the next role like `next()`, for iteration inside an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> Role? {
-                try await next()
+            case .ended:
+                return nil
             }
         }
     }

@@ -9,13 +9,13 @@ import Synchronization
 /// try await billing.run { term in try await runBilling(fencingToken: term.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``, and the service runs in one of them. This is the usual way to lead. If the
+/// Every process calls ``run(until:_:)``, and the service runs in one of them. This is the usual way to lead. If the
 /// service throws, the singleton reports a warning and competes again, whereas a ``MasterElection`` throws the error.
 ///
 /// - **Guarantee**: each term has one leader, and the service is cancelled when its term ends early (S10 in
 ///   `docs/reference/Safety.md`). Fence its reads and writes with the term's token; see ``FenceGuard``.
-/// - **Cancellation** of ``run(_:)`` cancels the service, waits for it, resigns, and closes the session if the
-///   singleton opened it.
+/// - **Cancellation** of ``run(until:_:)`` cancels the service, waits for it, resigns, and closes the session if the
+///   singleton opened it. The call then returns.
 /// - **Session loss**: the service is cancelled. When it has ended, the singleton rejoins the election on a new
 ///   session.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
@@ -78,29 +78,37 @@ public struct Singleton: Sendable {
 
     /// Whether the service runs in this process now, under a valid term; see ``MasterElection/isLeader``.
     ///
-    /// A singleton that opens its own sessions knows only of the calls of ``run(_:)`` on itself and its copies.
+    /// A singleton that opens its own sessions knows only of the calls of ``run(until:_:)`` on itself and its copies.
     public var isLeader: Bool {
         if case .given(let source) = sessions { return MasterElection(source, at: path).isLeader }
         return activeSessions.clients.withLock { $0 }.contains { MasterElection($0, at: path).isLeader }
     }
 
-    /// Runs the service whenever this process is elected, until the service returns.
+    /// Runs the service whenever this process is elected, until the service returns or the task is cancelled.
     ///
     /// If the service returns, this call returns too, and the next candidate starts the service in its own process. If
     /// the term is lost, the service is cancelled, and starts again when this process is re-elected. If the service
     /// throws for another reason, the process resigns so that others can try, and rejoins the election after a pause.
     /// Every error that leads to such a pause is reported to the client's instruments as a warning.
     ///
+    /// - Parameters:
+    ///   - end: requests a graceful shutdown by returning or throwing. No new term begins then, and the call resigns
+    ///     and returns once a running service has finished.
+    ///   - service: the work of the leader. A service that would run forever must observe the shutdown itself.
     /// - Throws: the last error from the service or from connecting, once the number of consecutive failures reaches
-    ///   ``RestartPolicy/attempts``; `CancellationError` when the task was cancelled. `badArguments` and `invalidACL`
-    ///   are thrown at once if they concern the singleton's own arguments, because no retry can cure them.
-    public func run(_ service: (LeadershipTerm) async throws -> Void) async throws {
+    ///   ``RestartPolicy/attempts``. `badArguments` and `invalidACL` are thrown at once if they concern the singleton's
+    ///   own arguments, because no retry can cure them.
+    public func run(
+        until end: (@Sendable () async throws -> Void)? = nil, _ service: (LeadershipTerm) async throws -> Void
+    ) async throws {
         try await RepeatedBody.track { runs in
-            try await compete { term in try await runs.run { try await service(term) } }
+            try await GracefulShutdown.run(at: end) { grace in
+                try await compete(grace) { term in try await runs.run { try await service(term) } }
+            }
         }
     }
 
-    private func compete(_ service: (LeadershipTerm) async throws -> Void) async throws {
+    private func compete(_ grace: GracefulShutdown, _ service: (LeadershipTerm) async throws -> Void) async throws {
         if let violation = NodePath(path).violation {
             throw ZooKeeperError(.badArguments, path: path, message: "\(violation)")
         }
@@ -108,7 +116,7 @@ public struct Singleton: Sendable {
         var latest: ZooKeeperClient?
         let end = try await sessions.run { client in
             latest = client
-            return try await lead(client, service)
+            return try await lead(client, grace, service)
         } backoff: { failure in
             try Task.checkCancellation()
             // The caller's client has ended and provides no new session, so a retry cannot succeed.
@@ -123,27 +131,12 @@ public struct Singleton: Sendable {
         try end.get()
     }
 
-    /// Runs the service like ``run(_:)``, with a graceful shutdown. Once `end` has returned, no new term begins and a
-    /// running service may finish. Then the call resigns and returns. It also returns when the task is cancelled.
-    ///
-    /// - Parameters:
-    ///   - end: requests the shutdown by returning or throwing.
-    ///   - service: as in ``run(_:)``. A service that would run forever must observe the shutdown itself.
-    public func run(
-        until end: @escaping @Sendable () async throws -> Void,
-        _ service: (LeadershipTerm) async throws -> Void
-    ) async throws {
-        try await GracefulShutdown.run(at: end) { grace in
-            try await run { term in try await grace.during(on: term.hold.client) { try await service(term) } }
-        }
-    }
-
     /// Competes and runs the service on one session.
     ///
     /// - Returns: success if the service returned, a failure that no retry can cure, or `nil` if the session ended.
     /// - Throws: an error after which the singleton may try again.
     private func lead(
-        _ client: ZooKeeperClient, _ service: (LeadershipTerm) async throws -> Void
+        _ client: ZooKeeperClient, _ grace: GracefulShutdown, _ service: (LeadershipTerm) async throws -> Void
     ) async throws -> Result<Void, ZooKeeperError>? {
         let election = MasterElection(client, at: path, identity: identity, acl: acl)
         activeSessions.clients.withLock { $0.append(client) }
@@ -160,17 +153,17 @@ public struct Singleton: Sendable {
                 if error.code == .badArguments || error.code == .invalidACL { return .failure(error) }
                 throw error
             }
-            if try await term.hold.scopeUnlessLost({ try await service(term) }) != nil { return .success(()) }
+            if try await election.lead(term, grace, service) != nil { return .success(()) }
         }
     }
 
     /// - Parameter client: the latest session, or `nil` if the singleton has not been able to open one yet.
     private func report(_ error: any Error, through client: ZooKeeperClient?, _ consequence: String) {
         if case .given(let source) = sessions, source.session.scopes.isClosing { return }
-        if let client { return client.report(error, of: "singleton", at: path, consequence) }
+        if let client { return client.report(error, of: .singleton, at: path, consequence) }
         guard case .own(_, let options) = sessions else { return }
         options.instruments?.happened(
-            RecipeEvent(.failed, of: "singleton", at: path, reason: "\(consequence): \(error.descriptionForEvents)"))
+            RecipeEvent(.failed, of: .singleton, at: path, reason: "\(consequence): \(error.descriptionForEvents)"))
     }
 }
 

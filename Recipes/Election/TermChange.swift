@@ -5,10 +5,10 @@ import ConclaveCore
 ///
 /// The new term's token is higher than the `czxid` of every waiting candidate, so none of them may lead with its
 /// present node. If a candidate waits, the transaction therefore writes ``HandOver/recordName``, which makes the
-/// candidates of all releases renew their terms when their turn comes. If none waits, it deletes that record, because
+/// candidates renew their terms when their turn comes. If none waits, it deletes that record, because
 /// Curator lists every child of an election as a participant.
 ///
-/// Deleting the waiting candidates would need no record, but earlier releases give up after 100 such deletions.
+/// Deleting the waiting candidates would need no record, but they would lose their places.
 struct TermChange {
     /// How often the transaction is tried without the record while candidates come and go.
     private static let attemptsWithoutRecord = 3
@@ -32,7 +32,7 @@ struct TermChange {
             } catch let error where clearing.contains(where: { $0.path == error.path }) {
                 // Either the children have changed since the listing, or a quota forbids the probe.
                 if error.code == .noNode { continue }
-                attempt.client.report(error, of: "election", at: attempt.path, "the node \(HandOver.recordName) stays")
+                attempt.client.report(error, of: .election, at: attempt.path, "the node \(HandOver.recordName) stays")
                 break
             }
         }

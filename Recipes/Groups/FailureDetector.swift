@@ -10,7 +10,7 @@ package struct FailureDetector: Sendable {
         var member: GroupMember
         /// When the member's current version was first seen, by the monitor's clock.
         var heard: Duration
-        var condition: MemberHealth.Condition
+        var condition: HeartbeatMonitor.Health.Condition
     }
 
     /// The maximum number of departed members to remember.
@@ -37,10 +37,10 @@ package struct FailureDetector: Sendable {
     /// - Returns: the members whose condition has changed since the previous poll, sorted by name.
     package mutating func observe(
         _ members: [GroupMember], at now: Duration, afterGap: Bool = false, stalled: Duration = .zero
-    ) -> [MemberHealth] {
+    ) -> [HeartbeatMonitor.Health] {
         let gap = afterGap ? now - (lastPoll ?? now) : stalled
         lastPoll = now
-        var changed: [MemberHealth] = []
+        var changed: [HeartbeatMonitor.Health] = []
         var present: Set<NodeName> = []
         for member in members {
             let name = NodeName(member.name)
@@ -73,18 +73,18 @@ package struct FailureDetector: Sendable {
     }
 
     /// Returns the health of all current members and remembered departed members, sorted by name.
-    package func allMembers(at now: Duration) -> [MemberHealth] {
+    package func allMembers(at now: Duration) -> [HeartbeatMonitor.Health] {
         records.sorted { $0.key < $1.key }.map { health(of: $0.value, at: now) }
     }
 
-    private func condition(after silence: Duration) -> MemberHealth.Condition {
+    private func condition(after silence: Duration) -> HeartbeatMonitor.Health.Condition {
         if let deadAfter, silence >= deadAfter { return .dead(.silent) }
         if let suspectAfter, silence >= suspectAfter { return .suspect }
         return .alive
     }
 
-    private func health(of record: Record, at now: Duration) -> MemberHealth {
-        MemberHealth(
+    private func health(of record: Record, at now: Duration) -> HeartbeatMonitor.Health {
+        HeartbeatMonitor.Health(
             name: record.member.name, condition: record.condition,
             lastBeatMilliseconds: record.member.writtenMilliseconds, silence: max(.zero, now - record.heard),
             member: record.member)

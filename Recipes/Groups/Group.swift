@@ -55,7 +55,7 @@ public struct Group: Sendable {
         self.path = path
         self.naming = naming
         self.acl = acl
-        overrunWarning = OverrunWarning(recipe: "group", path: path)
+        overrunWarning = OverrunWarning(recipe: .group, path: path)
     }
 
     // MARK: - Joining
@@ -70,15 +70,15 @@ public struct Group: Sendable {
     ///   - payload: the data that other clients see for this member.
     ///   - timeout: how long to wait for another session to give up this name. `nil` waits indefinitely, and zero does
     ///     not wait.
-    ///   - interval: how often to send a heartbeat while the body runs; see ``Membership/beat()``. These heartbeats
-    ///     show only that the process is running and can reach the servers. To show that the work is making progress,
-    ///     send heartbeats from the work itself.
+    ///   - interval: how often to send a heartbeat while the body runs; see ``Group/Group.Membership/beat()``. These
+    ///     heartbeats show only that the process is running and can reach the servers. To show that the work is making
+    ///     progress, send heartbeats from the work itself.
     ///   - body: runs while this process is a member.
     /// - Throws: the body's error; `holdLost` if the membership ended first, with the body's error as its cause; the
     ///   errors of ``join(as:payload:timeout:)``.
     public func withMembership<R>(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil, beatingEvery interval: Duration? = nil,
-        _ body: (Membership) async throws -> R
+        _ body: (Group.Membership) async throws -> R
     ) async throws -> R {
         let membership = try await join(as: name, payload: payload, timeout: timeout)
         let scope = membership.keeper.openScope()
@@ -118,7 +118,7 @@ public struct Group: Sendable {
     ///   `deadlineExceeded`; `cancelled`; `badArguments` for an invalid node name.
     public func join(
         as name: String, payload: [UInt8] = [], timeout: Duration? = nil
-    ) async throws(ZooKeeperError) -> Membership {
+    ) async throws(ZooKeeperError) -> Group.Membership {
         try await join(as: name, payload: payload, timeout: timeout, removingLeftover: nil)
     }
 
@@ -127,7 +127,7 @@ public struct Group: Sendable {
     func join(
         as name: String, payload: [UInt8], timeout: Duration?,
         removingLeftover remove: (@Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Bool)?
-    ) async throws(ZooKeeperError) -> Membership {
+    ) async throws(ZooKeeperError) -> Group.Membership {
         let (node, data) = try nodeName(of: name, payload: payload)
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         let keeper = KeptNode(.member, sessions, at: NodePath.text(of: node, below: path), acl: acl, payload: data)
@@ -139,7 +139,7 @@ public struct Group: Sendable {
             return try await remove(keeper.client)
                 ? .wait : .refuse("another recipe has a persistent node of that name")
         }
-        return Membership(keeper)
+        return Group.Membership(keeper)
     }
 
     private func nodeName(of name: String, payload: [UInt8]) throws(ZooKeeperError) -> (name: String, data: [UInt8]) {

@@ -8,69 +8,50 @@ extension Group {
     /// Everything that happens between two calls of `next()`, or during a lost connection, is reported as one change. A
     /// missing group node counts as an empty group. The sequence ends when the iterating task is cancelled, and throws
     /// when the session is over and no new session follows.
-    public var changes: Changes { Changes(group: self) }
+    public var changes: some AsyncSequence<Group.Change, ZooKeeperError> & Sendable {
+        FeedSequence { ChangeFeed(group: self) }
+    }
 
-    /// The sequence behind ``Group/changes``.
-    public struct Changes: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = GroupChange
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
+    /// Follows the members of a group.
+    struct ChangeFeed: Feed {
+        private let following: SessionFollower
+        private var roster: Roster
+        private var attempt: Attempt { following.attempt }
 
-        let group: Group
+        init(group: Group) {
+            following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
+            roster = Roster(of: group.path)
+        }
 
-        /// Creates an iterator that starts with the current members.
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(group: group) }
-
-        /// An iterator over the changes of a group.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            private let following: SessionFollower
-            private var roster: Roster
-            private var attempt: Attempt { following.attempt }
-
-            init(group: Group) {
-                following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
-                roster = Roster(of: group.path)
+        mutating func next() async throws(ZooKeeperError) -> Group.Change? {
+            try await following.next { cause throws(ZooKeeperError) in
+                if cause == .watchRemoved || cause == .newSession { roster.forget() }
+                if let change = try await refresh() { return change }
+                try await waitForEvents()
+                return nil
             }
+        }
 
-            /// The next change; `nil` once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> GroupChange? {
-                try await following.next { cause throws(ZooKeeperError) in
-                    if cause == .watchRemoved || cause == .newSession { roster.forget() }
-                    if let change = try await refresh() { return change }
-                    try await waitForEvents()
-                    return nil
-                }
+        /// Lists the group if its children may have changed, and reads new or modified members. Returns `nil` if
+        /// there is no change to report.
+        private mutating func refresh() async throws(ZooKeeperError) -> Group.Change? {
+            if roster.needsListing { roster.listed(try await attempt.watchNames(below: attempt.path)) }
+            let unread = roster.unread
+            if !unread.isEmpty {
+                let paths = unread.map { NodePath.text(of: $0.text, below: attempt.path) }
+                let nodes = try await attempt.watchData(of: paths)
+                roster.read(nodes, of: unread)
             }
+            return roster.change()
+        }
 
-            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> GroupChange? {
-                try await next()
-            }
-
-            /// Lists the group if its children may have changed, and reads new or modified members. Returns `nil` if
-            /// there is no change to report.
-            private mutating func refresh() async throws(ZooKeeperError) -> GroupChange? {
-                if roster.needsListing { roster.listed(try await attempt.watchNames(below: attempt.path)) }
-                let unread = roster.unread
-                if !unread.isEmpty {
-                    let paths = unread.map { NodePath.text(of: $0.text, below: attempt.path) }
-                    let nodes = try await attempt.watchData(of: paths)
-                    roster.read(nodes, of: unread)
-                }
-                return roster.change()
-            }
-
-            /// Waits until a watch fires, and also collects all other fired watches, so that a burst of changes costs
-            /// one round of reads. One-shot watches survive a lost connection without missing events.
-            private mutating func waitForEvents() async throws(ZooKeeperError) {
-                var limit: Duration?
-                while let changed = try await attempt.wait(upTo: limit) {
-                    roster.changed(changed)
-                    limit = .zero
-                }
+        /// Waits until a watch fires, and also collects all other fired watches, so that a burst of changes costs
+        /// one round of reads. One-shot watches survive a lost connection without missing events.
+        private mutating func waitForEvents() async throws(ZooKeeperError) {
+            var limit: Duration?
+            while let changed = try await attempt.wait(upTo: limit) {
+                roster.changed(changed)
+                limit = .zero
             }
         }
     }

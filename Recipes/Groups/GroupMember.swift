@@ -8,9 +8,9 @@ public struct GroupMember: Hashable, Sendable {
     /// The data of the member's node.
     public let payload: [UInt8]
     /// When the member joined, in milliseconds since 1970 by the leader's clock.
-    public let joinedMilliseconds: Int64
+    package let joinedMilliseconds: Int64
     /// When the payload was last written, even with the same bytes, in milliseconds since 1970 by the leader's clock.
-    public let writtenMilliseconds: Int64
+    package let writtenMilliseconds: Int64
     /// The zxid that created the member's node. It changes whenever the member rejoins.
     public let incarnation: Zxid
     /// The node's data version, which grows with each update and each heartbeat.
@@ -46,52 +46,54 @@ public struct GroupMember: Hashable, Sendable {
     public var text: String { String(decoding: payload, as: UTF8.self) }
 }
 
-/// The members of a group, and what has changed since the previous element.
-public struct GroupChange: Hashable, Sendable {
-    /// All current members, sorted by name.
-    public let members: [GroupMember]
-    /// The members that have joined. In a sequence's first element, these are all members.
-    public let joined: [GroupMember]
-    /// The members that have left, as they were last seen. A member that has left and rejoined is also in `joined`.
-    public let left: [GroupMember]
-    /// The members whose payload has changed, as they are now.
-    public let changed: [GroupMember]
+extension Group {
+    /// The members of a group, and what has changed since the previous element.
+    public struct Change: Hashable, Sendable {
+        /// All current members, sorted by name.
+        public let members: [GroupMember]
+        /// The members that have joined. In a sequence's first element, these are all members.
+        public let joined: [GroupMember]
+        /// The members that have left, as they were last seen. A member that has left and rejoined is also in `joined`.
+        public let left: [GroupMember]
+        /// The members whose payload has changed, as they are now.
+        public let changed: [GroupMember]
 
-    package init(members: [GroupMember], joined: [GroupMember], left: [GroupMember], changed: [GroupMember]) {
-        self.members = members
-        self.joined = joined
-        self.left = left
-        self.changed = changed
-    }
-
-    /// Computes the difference between two member lists, which must both be sorted by name.
-    package init(from before: [GroupMember], to now: [GroupMember]) {
-        var joined: [GroupMember] = []
-        var left: [GroupMember] = []
-        var changed: [GroupMember] = []
-        var place = 0
-        for member in now {
-            while place < before.count, NodeName(before[place].name) < NodeName(member.name) {
-                left.append(before[place])
-                place += 1
-            }
-            guard place < before.count, before[place].name.isSameNode(as: member.name) else {
-                joined.append(member)
-                continue
-            }
-            let earlier = before[place]
-            place += 1
-            if earlier.incarnation != member.incarnation {
-                left.append(earlier)
-                joined.append(member)
-            } else if earlier.payload != member.payload {
-                changed.append(member)
-            }
+        package init(members: [GroupMember], joined: [GroupMember], left: [GroupMember], changed: [GroupMember]) {
+            self.members = members
+            self.joined = joined
+            self.left = left
+            self.changed = changed
         }
-        left += before[place...]
-        self.init(members: now, joined: joined, left: left, changed: changed)
-    }
 
-    /// Whether no member has joined, left or changed.
-    public var isEmpty: Bool { joined.isEmpty && left.isEmpty && changed.isEmpty }
+        /// Computes the difference between two member lists, which must both be sorted by name.
+        package init(from before: [GroupMember], to now: [GroupMember]) {
+            var joined: [GroupMember] = []
+            var left: [GroupMember] = []
+            var changed: [GroupMember] = []
+            var place = 0
+            for member in now {
+                while place < before.count, NodeName(before[place].name) < NodeName(member.name) {
+                    left.append(before[place])
+                    place += 1
+                }
+                guard place < before.count, before[place].name.isSameNode(as: member.name) else {
+                    joined.append(member)
+                    continue
+                }
+                let earlier = before[place]
+                place += 1
+                if earlier.incarnation != member.incarnation {
+                    left.append(earlier)
+                    joined.append(member)
+                } else if earlier.payload != member.payload {
+                    changed.append(member)
+                }
+            }
+            left += before[place...]
+            self.init(members: now, joined: joined, left: left, changed: changed)
+        }
+
+        /// Whether no member has joined, left or changed.
+        package var isEmpty: Bool { joined.isEmpty && left.isEmpty && changed.isEmpty }
+    }
 }

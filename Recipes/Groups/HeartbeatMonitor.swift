@@ -11,8 +11,8 @@ public import ConclaveCore
 /// ```
 ///
 /// A member's session proves that its process runs and reaches the servers; otherwise its node disappears. Heartbeats
-/// prove more. If the code that does the work calls ``Membership/beat()``, the monitor also detects work that hangs in
-/// a live process.
+/// prove more. If the code that does the work calls ``Group/Group.Membership/beat()``, the monitor also detects work
+/// that hangs in a live process.
 ///
 /// - **Guarantee**: a member whose node is deleted is reported dead as soon as the watch fires. A silent member becomes
 ///   suspect, and then dead, at most one poll after the configured time. Time during which the monitor could not poll
@@ -53,73 +53,54 @@ public struct HeartbeatMonitor: Sendable {
     }
 
     /// A sequence that yields a report on all members, and then another whenever a member's condition changes.
-    public var reports: Reports { Reports(monitor: self) }
+    public var reports: some AsyncSequence<HeartbeatMonitor.Report, ZooKeeperError> & Sendable {
+        FeedSequence { ReportFeed(monitor: self) }
+    }
 
-    /// The sequence behind ``HeartbeatMonitor/reports``. Each iterator polls and measures silence independently.
-    public struct Reports: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = HeartbeatReport
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
+    /// Polls the group while its next element is awaited, and measures silence independently of other feeds.
+    private struct ReportFeed: Feed {
+        private let group: Group
+        private let interval: Duration?
+        private let following: SessionFollower
+        private var detector: FailureDetector
+        private let start: Instant
+        /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
+        /// failed request.
+        private var connection: ConnectionMonitor?
+        private var isFirst = true
+        /// Whether to poll at once, instead of waiting for the interval or for a member to join or leave.
+        private var isDue = true
 
-        let monitor: HeartbeatMonitor
+        init(monitor: HeartbeatMonitor) {
+            group = monitor.group
+            interval = monitor.interval
+            following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
+            detector = FailureDetector(suspectAfter: monitor.suspectAfter, deadAfter: monitor.deadAfter)
+            start = group.sessions.runtime.now
+        }
 
-        /// Creates an iterator, which polls the group while `next()` is awaited.
-        public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(monitor: monitor) }
-
-        /// An iterator over the reports of a monitor.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            private let group: Group
-            private let interval: Duration?
-            private let following: SessionFollower
-            private var detector: FailureDetector
-            private let start: Instant
-            /// Shows whether the connection has lasted since the last poll; `nil` before the first poll and after a
-            /// failed request.
-            private var connection: ConnectionMonitor?
-            private var isFirst = true
-            /// Whether to poll at once, instead of waiting for the interval or for a member to join or leave.
-            private var isDue = true
-
-            init(monitor: HeartbeatMonitor) {
-                group = monitor.group
-                interval = monitor.interval
-                following = SessionFollower(tracking: Attempt(group.sessions.session, group.path), from: group.sessions)
-                detector = FailureDetector(suspectAfter: monitor.suspectAfter, deadAfter: monitor.deadAfter)
-                start = group.sessions.runtime.now
-            }
-
-            /// The next report; `nil` once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> HeartbeatReport? {
-                try await following.next { cause throws(ZooKeeperError) in
-                    let attempt = following.attempt
-                    if cause == .reconnected || cause == .newSession { connection = nil }
-                    if !isDue {
-                        isDue = true
-                        _ = try await attempt.wait(upTo: interval)
-                    }
-                    let runtime = attempt.client.runtime
-                    let asked = runtime.now.duration(since: start)
-                    let names = try await attempt.watchNames(below: group.path)
-                    let members = try await group.members(named: names, attempt.client)
-                    isDue = false
-                    let now = runtime.now.duration(since: start)
-                    let isAfterGap = connection?.isUnbroken != true
-                    if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
-                    // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
-                    let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
-                    let changed = detector.observe(members, at: now, afterGap: isAfterGap, stalled: stall)
-                    guard isFirst || !changed.isEmpty else { return nil }
-                    isFirst = false
-                    return HeartbeatReport(members: detector.allMembers(at: now), changed: changed)
+        mutating func next() async throws(ZooKeeperError) -> HeartbeatMonitor.Report? {
+            try await following.next { cause throws(ZooKeeperError) in
+                let attempt = following.attempt
+                if cause == .reconnected || cause == .newSession { connection = nil }
+                if !isDue {
+                    isDue = true
+                    _ = try await attempt.wait(upTo: interval)
                 }
-            }
-
-            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> HeartbeatReport? {
-                try await next()
+                let runtime = attempt.client.runtime
+                let asked = runtime.now.duration(since: start)
+                let names = try await attempt.watchNames(below: group.path)
+                let members = try await group.members(named: names, attempt.client)
+                isDue = false
+                let now = runtime.now.duration(since: start)
+                let isAfterGap = connection?.isUnbroken != true
+                if isAfterGap { connection = ConnectionMonitor(of: attempt.client) }
+                // Servers that delay a poll delay heartbeats too, so that delay does not count as silence.
+                let stall = interval.map { now - asked > $0 ? now - asked : .zero } ?? .zero
+                let changed = detector.observe(members, at: now, afterGap: isAfterGap, stalled: stall)
+                guard isFirst || !changed.isEmpty else { return nil }
+                isFirst = false
+                return HeartbeatMonitor.Report(members: detector.allMembers(at: now), changed: changed)
             }
         }
     }

@@ -58,10 +58,10 @@ struct Roster {
 
     /// Returns the difference from the last reported state, or `nil` if there is none. Call it after all members have
     /// been read. After a heartbeat, it takes constant time.
-    mutating func change() -> GroupChange? {
+    mutating func change() -> Group.Change? {
         guard exchange(&mayDiffer, with: false) else { return nil }
         let now = names.compactMap { known[$0] }
-        let change = GroupChange(from: last ?? [], to: now)
+        let change = Group.Change(from: last ?? [], to: now)
         guard last == nil || !change.isEmpty else { return nil }
         last = now
         return change

@@ -114,7 +114,7 @@ final class IDBlocks: Sendable {
     }
 
     private func counter(in node: NodeData) throws(ZooKeeperError) -> Int64 {
-        // An empty node may have issued ids from sequential children (`docs/reference/Upgrading.md`). Continue from the
+        // An empty node may have issued ids from sequential children, before such a node was marked. Continue from the
         // number of children ever created, so that no id repeats.
         if node.bytes.isEmpty {
             return (Int64(UInt32(bitPattern: node.stat.cversion)) + Int64(node.stat.numChildren)) / 2

@@ -112,7 +112,7 @@ struct IDNodes: Hashable, Sendable {
                 let results = try await client.transaction(check + Array(repeating: create, count: count))
                 let nodes = results.compactMap { if case .created(let node, _) = $0 { node } else { nil } }
                 guard nodes.count == count else { throw ZooKeeperError(.protocolViolation, path: path) }
-                SequenceWarning.check(results, of: "id sequence", client)
+                SequenceWarning.check(results, of: .idSequence, client)
                 return nodes
             } catch {
                 if error.code == .nodeExists, error.path != path { throw exhausted }

@@ -137,11 +137,6 @@ public struct DistributedLock: Sendable {
             .init(after: timeout, on: sessions.runtime), isLimited: true, report: onPosition.map { PositionReport($0) })
     }
 
-    /// Waits for the lock until `deadline`.
-    public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(timeout: deadline - sessions.runtime.continuousNow)
-    }
-
     /// Takes the lock if it is free. Otherwise returns `nil` and leaves no node behind.
     ///
     /// Throws instead of waiting when a request fails, and at once while there is no connection.
@@ -189,10 +184,10 @@ public struct DistributedLock: Sendable {
             )
         }
         if let firstCome {
-            return try await firstCome.acquire(patience: patience, deadline: deadline, as: "lock", isLimited: isLimited)
+            return try await firstCome.acquire(patience: patience, deadline: deadline, as: .lock, isLimited: isLimited)
         }
         return try await queue.acquire(
-            .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: "lock",
+            .lock, patience: patience, deadline: deadline, delay: lockDelay, report: report, as: .lock,
             isLimited: isLimited)
     }
 

@@ -10,12 +10,12 @@
 ///     private var fence = FenceGuard()
 ///     private var balance = 0
 ///
-///     func read(token: FencingToken) throws(StaleToken) -> Int {
+///     func read(token: FencingToken) throws(FenceGuard.StaleToken) -> Int {
 ///         try fence.admit(token)  // From now on, older holders cannot write.
 ///         return balance
 ///     }
 ///
-///     func write(_ newBalance: Int, token: FencingToken) throws(StaleToken) {
+///     func write(_ newBalance: Int, token: FencingToken) throws(FenceGuard.StaleToken) {
 ///         try fence.admit(token)
 ///         balance = newBalance
 ///     }
@@ -36,19 +36,21 @@ public struct FenceGuard: Hashable, Sendable, Codable {
     /// throw, and leaves the guard unchanged.
     ///
     /// The same token is accepted any number of times, so that a holder can write more than once.
-    public mutating func admit(_ token: FencingToken) throws(StaleToken) {
-        if let highest, token < highest { throw StaleToken(token: token, highest: highest) }
+    public mutating func admit(_ token: FencingToken) throws(FenceGuard.StaleToken) {
+        if let highest, token < highest { throw FenceGuard.StaleToken(token: token, highest: highest) }
         highest = token
     }
 }
 
-/// A read or write that came with the token of a holder that has been overtaken by a newer one.
-public struct StaleToken: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The token that was rejected.
-    public let token: FencingToken
-    /// The highest token seen before.
-    public let highest: FencingToken
+extension FenceGuard {
+    /// A read or write that came with the token of a holder that has been overtaken by a newer one.
+    public struct StaleToken: Error, Hashable, Sendable, CustomStringConvertible {
+        /// The token that was rejected.
+        public let token: FencingToken
+        /// The highest token seen before.
+        public let highest: FencingToken
 
-    /// A readable message that names both tokens.
-    public var description: String { "fencing token \(token) is older than \(highest)" }
+        /// A readable message that names both tokens.
+        public var description: String { "fencing token \(token) is older than \(highest)" }
+    }
 }

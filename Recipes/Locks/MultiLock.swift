@@ -36,7 +36,7 @@ public struct MultiLock: Sendable {
     }
 
     /// The most locks that can be held together.
-    public static let memberLimit = RecipeLimits.multiLockMembers.value
+    static let memberLimit = RecipeLimits.multiLockMembers.value
 
     let sessions: any SessionSource
     private let members: [Member]
@@ -65,14 +65,7 @@ public struct MultiLock: Sendable {
 
     /// Waits for all the locks, runs the body, releases them; see ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withLock<R>(
-        timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
-    ) async throws -> R {
-        try await withLock(timeout: timeout, onPosition: nil, body)
-    }
-
-    /// Runs the body under all the locks, and reports the position in the queue to `onPosition` while it waits.
-    public func withLock<R>(
-        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
+        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
     ) async throws -> R {
         let grant = try await acquire(timeout: timeout, onPosition: onPosition)
@@ -89,21 +82,12 @@ public struct MultiLock: Sendable {
 
     /// Waits for all the locks.
     ///
-    /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    /// - Parameters:
+    ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue that has the most contenders ahead.
     /// - Throws: `badArguments` for no locks, too many, or the same path twice; otherwise the same errors as
     ///   ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquire(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(timeout: timeout, onPosition: nil)
-    }
-
-    /// Waits for all the locks until `deadline`.
-    public func acquire(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(timeout: deadline - sessions.runtime.continuousNow)
-    }
-
-    /// Waits for all the locks, and reports the position in the queue that has the most contenders ahead; see
-    /// ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquire(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
+    public func acquire(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil)
         async throws(ZooKeeperError) -> LockGrant
     {
         let isTry = timeout.map { $0 <= .zero } ?? false
@@ -130,7 +114,8 @@ public struct MultiLock: Sendable {
             throw ZooKeeperError(.badArguments, path: member.path, message: "the same lock is named twice")
         }
         return try await Hold.acquire(
-            "locks", from: sessions, at: first.path, acl: acl, by: deadline, patience, countingAt: members.map(\.path)
+            .multiLock, from: sessions, at: first.path, acl: acl, by: deadline, patience,
+            countingAt: members.map(\.path)
         ) { attempt throws(ZooKeeperError) -> Hold? in
             let data = attempt.client.nodeData(forIdentity: identity)
             let queue = MultiLockContender(attempt, members, identity: data, report: report)

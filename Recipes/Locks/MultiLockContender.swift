@@ -219,7 +219,7 @@ final class MultiLockContender {
         }
         guard own.count == members.count else { throw ZooKeeperError(.protocolViolation, path: members[0].path) }
         for (member, name) in zip(members, own) {
-            SequenceWarning.check(name.sequence, below: member.path, of: "lock", client)
+            SequenceWarning.check(name.sequence, below: member.path, of: .lock, client)
             guard !name.isInRange else { continue }
             throw ZooKeeperError(
                 .sequenceExhausted, path: member.path, message: "the sequence numbers of the queue are used up")

@@ -34,14 +34,7 @@ public struct ReadWriteLock: Sendable {
     /// Waits for the read lock, runs the body, and releases the lock; see
     /// ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withReadLock<R>(
-        timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
-    ) async throws -> R {
-        try await withReadLock(timeout: timeout, onPosition: nil, body)
-    }
-
-    /// Runs the body under the read lock, and reports the position in the queue to `onPosition` while it waits.
-    public func withReadLock<R>(
-        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
+        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
     ) async throws -> R {
         let grant = try await acquireRead(timeout: timeout, onPosition: onPosition)
@@ -51,14 +44,7 @@ public struct ReadWriteLock: Sendable {
     /// Waits for the write lock, runs the body, and releases the lock; see
     /// ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withWriteLock<R>(
-        timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
-    ) async throws -> R {
-        try await withWriteLock(timeout: timeout, onPosition: nil, body)
-    }
-
-    /// Runs the body under the write lock, and reports the position in the queue to `onPosition` while it waits.
-    public func withWriteLock<R>(
-        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
+        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
     ) async throws -> R {
         let grant = try await acquireWrite(timeout: timeout, onPosition: onPosition)
@@ -66,16 +52,9 @@ public struct ReadWriteLock: Sendable {
     }
 
     /// Waits for a read lock that can be upgraded to the write lock, and runs the body; see
-    /// ``acquireUpgradableRead(timeout:)``.
+    /// ``acquireUpgradableRead(timeout:onPosition:)``.
     public func withUpgradableReadLock<R>(
-        timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
-    ) async throws -> R {
-        try await withUpgradableReadLock(timeout: timeout, onPosition: nil, body)
-    }
-
-    /// Runs the body under an upgradable read lock, and reports the position in the queue while it waits.
-    public func withUpgradableReadLock<R>(
-        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
+        timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
     ) async throws -> R {
         let grant = try await acquireUpgradableRead(timeout: timeout, onPosition: onPosition)
@@ -98,52 +77,34 @@ public struct ReadWriteLock: Sendable {
 
     /// Waits for the read lock, which is granted when no writer is ahead in the queue.
     ///
-    /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    public func acquireRead(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireRead(timeout: timeout, onPosition: nil)
-    }
-
-    /// Waits for the read lock, and reports the position in the queue; see
-    /// ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquireRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
+    /// - Parameters:
+    ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue, see ``DistributedLock/acquire(timeout:onPosition:)``.
+    public func acquireRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.read, timeout: timeout, onPosition)
     }
 
-    /// Waits for the read lock until `deadline`.
-    public func acquireRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireRead(timeout: deadline - contenders.sessions.runtime.continuousNow)
-    }
-
     /// Waits for the write lock, which is granted when no contender is ahead in the queue.
     ///
-    /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    public func acquireWrite(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireWrite(timeout: timeout, onPosition: nil)
-    }
-
-    /// Waits for the write lock, and reports the position in the queue; see
-    /// ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquireWrite(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
+    /// - Parameters:
+    ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue, see ``DistributedLock/acquire(timeout:onPosition:)``.
+    public func acquireWrite(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.write, timeout: timeout, onPosition)
     }
 
-    /// Waits for the write lock until `deadline`.
-    public func acquireWrite(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireWrite(timeout: deadline - contenders.sessions.runtime.continuousNow)
-    }
-
     /// Takes the lock for reading if no writer holds or waits; else returns `nil` and leaves nothing behind.
     public func tryAcquireRead() async throws(ZooKeeperError) -> LockGrant? {
-        try await contenders.acquire(.read, patience: .once, deadline: .never, as: "read lock").map(LockGrant.init)
+        try await contenders.acquire(.read, patience: .once, deadline: .never, as: .readLock).map(LockGrant.init)
     }
 
     /// Takes the write lock if the lock has no holder or waiter. Otherwise returns `nil` and leaves no node behind.
     public func tryAcquireWrite() async throws(ZooKeeperError) -> LockGrant? {
-        try await contenders.acquire(.write, patience: .once, deadline: .never, as: "write lock").map(LockGrant.init)
+        try await contenders.acquire(.write, patience: .once, deadline: .never, as: .writeLock).map(LockGrant.init)
     }
 
     // MARK: - Changing the mode
@@ -155,23 +116,13 @@ public struct ReadWriteLock: Sendable {
     /// continues with ``upgrade(_:timeout:)``, with ``downgrade(_:)``, which admits the readers behind it, or with a
     /// release. ``contenders(limit:)`` does not show it as a holder while readers are ahead of it.
     ///
-    /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
-    public func acquireUpgradableRead(timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
-        try await acquireUpgradableRead(timeout: timeout, onPosition: nil)
-    }
-
-    /// Waits for an upgradable read lock, and reports the position in the queue; see
-    /// ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquireUpgradableRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
+    /// - Parameters:
+    ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue, see ``DistributedLock/acquire(timeout:onPosition:)``.
+    public func acquireUpgradableRead(timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil)
         async throws(ZooKeeperError) -> LockGrant
     {
         try await acquire(.write, isShared: true, timeout: timeout, onPosition)
-    }
-
-    /// Waits for an upgradable read lock until `deadline`.
-    public func acquireUpgradableRead(until deadline: ContinuousClock.Instant) async throws(ZooKeeperError) -> LockGrant
-    {
-        try await acquireUpgradableRead(timeout: deadline - contenders.sessions.runtime.continuousNow)
     }
 
     /// Waits until all earlier readers have released, and turns an upgradable grant into a write lock with the same
@@ -242,7 +193,7 @@ public struct ReadWriteLock: Sendable {
                 kind, isShared: isShared, patience: patience,
                 deadline: patience == .once ? .never : .init(after: timeout, on: contenders.sessions.runtime),
                 report: onPosition.map { PositionReport($0) },
-                as: kind == .read || isShared == true ? "read lock" : "write lock", isLimited: true)
+                as: kind == .read || isShared == true ? .readLock : .writeLock, isLimited: true)
         else { throw ZooKeeperError.timeout(at: contenders.path) }
         return LockGrant(hold)
     }

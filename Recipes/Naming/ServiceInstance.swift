@@ -26,14 +26,14 @@ public struct ServiceInstance<Metadata: Codable & Sendable>: Sendable {
     /// Application-defined details about the instance.
     public var metadata: Metadata?
     /// When the instance was registered, in milliseconds since 1970 by the registering process's clock.
-    public var registeredMilliseconds: Int64
+    package var registeredMilliseconds: Int64 = 0
     /// Whether a ``ServicePicker`` may choose this instance.
     public var isEnabled: Bool
 
     /// Describes an instance. Without an `id` it gets a random UUID.
     public init(
         service: String, id: String? = nil, address: String, port: Int? = nil, tlsPort: Int? = nil,
-        metadata: Metadata? = nil, registeredMilliseconds: Int64 = 0, isEnabled: Bool = true
+        metadata: Metadata? = nil, isEnabled: Bool = true
     ) {
         var generator = AmbientRuntime.random
         self.service = service
@@ -42,7 +42,6 @@ public struct ServiceInstance<Metadata: Codable & Sendable>: Sendable {
         self.port = port
         self.tlsPort = tlsPort
         self.metadata = metadata
-        self.registeredMilliseconds = registeredMilliseconds
         self.isEnabled = isEnabled
     }
 }

@@ -14,7 +14,7 @@ import Synchronization
 ///
 /// - **Source**: Curator's `ServiceProvider` with its strategies and down-instance policy.
 public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
-    private let directory: ServiceDirectory<Metadata>
+    private let directory: Services<Metadata>.Directory
     private let order: Mutex<PickOrder>
     private let penalty: Duration
 
@@ -25,7 +25,8 @@ public final class ServicePicker<Metadata: Codable & Sendable>: Sendable {
     ///   - strategy: how to choose.
     ///   - penalty: how long an instance is skipped after a failed use; zero never skips it.
     public init(
-        _ directory: ServiceDirectory<Metadata>, _ strategy: PickStrategy = .roundRobin, penalty: Duration = .seconds(5)
+        _ directory: Services<Metadata>.Directory, _ strategy: PickStrategy = .roundRobin,
+        penalty: Duration = .seconds(5)
     ) {
         self.directory = directory
         self.penalty = penalty

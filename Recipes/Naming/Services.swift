@@ -21,7 +21,7 @@ import ConclaveSystem
 ///   are containers.
 /// - **Lost connections**: calls wait until the connection is back. A node that another client deletes is recreated.
 /// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers again. A
-///   `ZooKeeperClient` has only one session, so ``ServiceRegistration/ended()`` reports the loss.
+///   `ZooKeeperClient` has only one session, so ``Services/Registration/ended()`` reports the loss.
 /// - **Cancellation** while registering leaves nothing behind.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's `ServiceDiscovery`.
@@ -49,15 +49,15 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     /// Registers an instance until it is released, the handle is dropped or the session is over.
     ///
     /// - Parameters:
-    ///   - instance: the instance to register. If its ``ServiceInstance/registeredMilliseconds`` is 0, the current time
-    ///     is used.
+    ///   - instance: the instance to register. If it has not been registered before, its
+    ///     ``ServiceInstance/registeredDate`` becomes the current time.
     ///   - timeout: how long to try at most; `nil` tries until it is done.
     /// - Throws: `badArguments` if the service name or id is not a valid node name; `deadlineExceeded`, `cancelled`,
     ///   `sessionExpired`, or the error from encoding the metadata or from a request. A failed call leaves no node
     ///   behind.
     public func register(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil
-    ) async throws -> ServiceRegistration<Metadata> {
+    ) async throws -> Services<Metadata>.Registration {
         var instance = instance
         if instance.registeredMilliseconds == 0 {
             instance.registeredMilliseconds = sessions.runtime.wallTime.milliseconds
@@ -70,7 +70,7 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         try await keeper.begin(by: Deadline(after: timeout, on: sessions.runtime)) {
             replaceableSessions?.contains($0.ephemeralOwner) == false ? .refuse("the id is taken") : .laterWins($0)
         }
-        return ServiceRegistration(instance, keeper)
+        return Services.Registration(instance, keeper)
     }
 
     /// Registers an instance, runs the body, and ends the registration.
@@ -79,11 +79,11 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     /// exclusive right.
     public func withRegistration<R>(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil,
-        _ body: (ServiceRegistration<Metadata>) async throws -> R
+        _ body: (Services<Metadata>.Registration) async throws -> R
     ) async throws -> R {
         let registration = try await register(instance, timeout: timeout)
         do {
-            let result = try await OverrunWarning(recipe: "service", path: path).watch(on: sessions.session) {
+            let result = try await OverrunWarning(recipe: .service, path: path).watch(on: sessions.session) {
                 try await body(registration)
             }
             await registration.release()
@@ -111,13 +111,13 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         return try await sessions.ask { client throws(ZooKeeperError) -> [ServiceInstance<Metadata>] in
             let paths = try await client.childrenIfPresent(of: parent).map { NodePath.text(of: $0, below: parent) }
             return zip(paths, try await client.dataOfMany(paths)).compactMap { path, node in
-                node.flatMap { client.decode($0.bytes, at: path, of: "service") }
+                node.flatMap { client.decode($0.bytes, at: path, of: .service) }
             }
         }
     }
 
     /// A copy of the instances of a service, which is kept up to date.
-    public func directory(of service: String, limits: CacheLimits = CacheLimits()) -> ServiceDirectory<Metadata> {
-        ServiceDirectory(sessions, at: NodePath.text(of: service, below: path), limits: limits)
+    public func directory(of service: String, limits: CacheLimits = CacheLimits()) -> Services<Metadata>.Directory {
+        Services.Directory(sessions, at: NodePath.text(of: service, below: path), limits: limits)
     }
 }

@@ -21,7 +21,7 @@ import RecipeLayouts
 /// - **Cancellation and deadline** end the wait and leave no node behind.
 /// - **Session loss**: waiters throw. With an `EnsembleClient`, waiters instead keep waiting on the next session.
 ///   Holders lose their hold, and the number becomes free. To keep ids generated with that number from repeating, wait
-///   until the clock has passed the previous holder's timestamps, or use ``WorkerSlot/token``.
+///   until the clock has passed the previous holder's timestamps, or use ``WorkerSlots/Slot/token``.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: worker numbers of snowflake ids; the versioned listing is our own.
 public struct WorkerSlots: Sendable {
@@ -34,7 +34,7 @@ public struct WorkerSlots: Sendable {
         /// The worker's session.
         public let session: SessionID
         /// When the worker took the number, in milliseconds since 1970 by the leader's clock.
-        public let sinceMilliseconds: Int64
+        package let sinceMilliseconds: Int64
         /// The holder's fencing token, which grows from holder to holder.
         public let token: FencingToken
     }
@@ -74,7 +74,7 @@ public struct WorkerSlots: Sendable {
     ///
     /// The body is cancelled when the hold is lost; see ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withSlot<R>(
-        timeout: Duration? = nil, _ body: (WorkerSlot) async throws -> R
+        timeout: Duration? = nil, _ body: (WorkerSlots.Slot) async throws -> R
     ) async throws -> R {
         let slot = try await acquire(timeout: timeout)
         return try await slot.hold.scope { try await body(slot) }
@@ -84,7 +84,7 @@ public struct WorkerSlots: Sendable {
     ///
     /// - Parameter timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
     /// - Throws: `deadlineExceeded`, `cancelled`, `sessionExpired`, or the error of a failed request.
-    public func acquire(timeout: Duration? = nil) async throws(ZooKeeperError) -> WorkerSlot {
+    public func acquire(timeout: Duration? = nil) async throws(ZooKeeperError) -> WorkerSlots.Slot {
         let isTry = timeout.map { $0 <= .zero } ?? false
         let deadline = Deadline(after: timeout, on: sessions.runtime)
         // Try for a free number before joining the queue. A blocking call waits here for a connection, but not for a
@@ -107,7 +107,7 @@ public struct WorkerSlots: Sendable {
     }
 
     /// Takes a number if one is free. Otherwise returns `nil` and leaves no node behind.
-    public func tryAcquire() async throws(ZooKeeperError) -> WorkerSlot? {
+    public func tryAcquire() async throws(ZooKeeperError) -> WorkerSlots.Slot? {
         try await take(by: .never, .once, waits: false)
     }
 
@@ -152,7 +152,7 @@ public struct WorkerSlots: Sendable {
     // MARK: - Taking
 
     private func take(by deadline: Deadline, _ patience: BlockingMode, waits: Bool) async throws(ZooKeeperError)
-        -> WorkerSlot?
+        -> WorkerSlots.Slot?
     {
         guard count > 0 else {
             throw ZooKeeperError(.badArguments, path: path, message: "the count of slots must be at least 1")
@@ -160,16 +160,16 @@ public struct WorkerSlots: Sendable {
         return try await Attempt.run(
             sessions, at: slotsPath, acl: acl, by: deadline, patience: patience,
             afterLoss: .restarts, addsNode: true
-        ) { attempt throws(ZooKeeperError) -> WorkerSlot? in
+        ) { attempt throws(ZooKeeperError) -> WorkerSlots.Slot? in
             let id = AttemptID(drawnBy: attempt.client)
             guard let (number, czxid) = try await take(id, waits: waits, attempt) else { return nil }
             // The hold is shared, because workers hold other numbers under the same parent at the same time.
             let hold = Hold(
                 client: attempt.client, parent: slotsPath, path: node(number, id),
                 token: FencingToken(czxid), isShared: true, removal: .byName,
-                recipeTrace: RecipeTrace("worker number", at: path, by: attempt.client))
+                recipeTrace: RecipeTrace(.workerNumber, at: path, by: attempt.client))
             hold.begin(ownWatch: nil)
-            return WorkerSlot(number: number, hold)
+            return WorkerSlots.Slot(number: number, hold)
         }
     }
 

@@ -146,13 +146,13 @@ public struct Once: Sendable {
     /// that stalls between its record and its release.
     private func compete(by deadline: Deadline) async throws(ZooKeeperError) -> Hold? {
         if deadline.isImmediate {
-            let hold = try await runners.acquire(.lock, patience: .once, deadline: .never, as: "once")
+            let hold = try await runners.acquire(.lock, patience: .once, deadline: .never, as: .once)
             guard hold != nil else { throw .timeout(at: path) }
             return hold
         }
         let done = OneShot<Void>()
         let result = await Scope.run { () async throws(ZooKeeperError) in
-            try await runners.acquire(.lock, patience: .wait, deadline: deadline, as: "once")
+            try await runners.acquire(.lock, patience: .wait, deadline: deadline, as: .once)
         } until: { () async throws(CancellationError) in
             // An error can be ignored here, because the concurrent wait for the lock fails for the same reason.
             (try? await untilRecorded()) != nil && done.fire(())

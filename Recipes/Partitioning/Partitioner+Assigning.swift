@@ -20,6 +20,7 @@ extension Partitioner {
             }
             return .competeAgain
         }
+        try Task.checkCancellation()
     }
 
     /// Maintains the assignment, and returns when a write finds that this member's election node, `term`, is gone.
@@ -66,14 +67,15 @@ extension Partitioner {
     }
 
     /// Reads the stored assignment and its version; returns `nil` if there is none.
-    private func load(_ attempt: Attempt) async throws(ZooKeeperError) -> (assignment: ShareAssignment, version: Int32)?
-    {
+    private func load(_ attempt: Attempt) async throws(ZooKeeperError) -> (
+        assignment: Partitioner.Assignment, version: Int32
+    )? {
         guard let node = try await attempt.client.dataIfPresent(at: assignmentPath) else { return nil }
         do {
-            return (try ShareAssignment(configurationBytes: node.bytes), node.stat.version)
+            return (try Partitioner.Assignment(configurationBytes: node.bytes), node.stat.version)
         } catch {
-            attempt.client.report(error, of: "partitioner", at: path, "the stored assignment is overwritten")
-            return (ShareAssignment(generation: 0, owners: [:]), node.stat.version)
+            attempt.client.report(error, of: .partitioner, at: path, "the stored assignment is overwritten")
+            return (Partitioner.Assignment(generation: 0, owners: [:]), node.stat.version)
         }
     }
 

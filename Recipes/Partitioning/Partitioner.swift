@@ -24,8 +24,8 @@ import RecipeLayouts
 ///   `path/assignment` as JSON. `path/shares/<share>` is a ``DistributedLock``.
 /// - **Cancellation**: the member cancels each share's body, waits for the body to end, and releases the share's lock.
 ///   Then the member leaves the group.
-/// - **Session loss**: every body is cancelled, and ``run(_:)`` throws `holdLost`. With an `EnsembleClient`, the member
-///   instead rejoins on the next session.
+/// - **Session loss**: every body is cancelled, and ``run(until:_:)`` throws `holdLost`. With an `EnsembleClient`, the
+///   member instead rejoins on the next session.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: shares move as in Kafka's cooperative sticky assignment. The recipe is built on ``DistributedLock``
 ///   and ``MasterElection``.
@@ -41,7 +41,7 @@ public struct Partitioner: Sendable {
     var membersPath: String { path + PartitionerChild.members.suffix }
     var assignmentPath: String { path + PartitionerChild.assignment.suffix }
 
-    /// Creates one member of the partitioner at a path. The member joins when you call ``run(_:)``.
+    /// Creates one member of the partitioner at a path. The member joins when you call ``run(until:_:)``.
     ///
     /// - Parameters:
     ///   - client: the connection to the servers.
@@ -86,9 +86,15 @@ public struct Partitioner: Sendable {
     /// or lost. The share is released only after the body has ended. If a body returns by itself, this member keeps the
     /// share, and nothing runs for it.
     ///
-    /// - Throws: a body's error, after all other bodies have been cancelled; `holdLost` when the session is over;
-    ///   `cancelled`. Errors from a body whose share is being taken away are ignored.
-    public func run(_ body: @escaping @Sendable (Share) async throws -> Void) async throws {
+    /// - Parameters:
+    ///   - end: requests a graceful shutdown by returning or throwing. No new body starts then, and the call releases
+    ///     its shares and returns once the running bodies have ended.
+    ///   - body: the work on one share. A body that would run forever must observe the shutdown itself.
+    /// - Throws: a body's error, after all other bodies have been cancelled; `holdLost` when the session is over.
+    ///   Errors from a body whose share is being taken away are ignored.
+    public func run(
+        until end: (@Sendable () async throws -> Void)? = nil, _ body: @escaping @Sendable (Share) async throws -> Void
+    ) async throws {
         for share in shares { try NodeName(share).check(as: "a share", at: path) }
         // Share names are JSON keys in the assignment, and a decoder may merge keys that differ only in Unicode
         // normalisation.
@@ -98,7 +104,11 @@ public struct Partitioner: Sendable {
             )
         }
         try await RepeatedBody.track { runs in
-            try await takePartInEachSession { share in try await runs.run { try await body(share) } }
+            try await GracefulShutdown.run(at: end) { grace in
+                try await takePartInEachSession { share in
+                    try await grace.during(on: share.grant.hold.client) { try await runs.run { try await body(share) } }
+                }
+            }
         }
     }
 
@@ -114,22 +124,8 @@ public struct Partitioner: Sendable {
                 guard sessions.successor(of: client, for: path) != nil else { throw error }
                 let own = error as? ZooKeeperError
                 guard !error.isCancellation, own?.isInterruption != true, own?.code != .holdLost else { continue }
-                client.report(error, of: "partitioner", at: path, "the member joins again with a new session")
+                client.report(error, of: .partitioner, at: path, "the member joins again with a new session")
             }
-        }
-    }
-
-    /// Works on this member's shares until `end` returns. After that no new body starts, and once the running bodies
-    /// have ended, the call releases its shares and returns. It also returns when the task is cancelled.
-    ///
-    /// - Parameters:
-    ///   - end: triggers the graceful shutdown by returning or throwing. Its error is ignored.
-    ///   - body: as in ``run(_:)``. A body that runs indefinitely must watch for the shutdown itself.
-    public func run(
-        until end: @escaping @Sendable () async throws -> Void, _ body: @escaping @Sendable (Share) async throws -> Void
-    ) async throws {
-        try await GracefulShutdown.run(at: end) { grace in
-            try await run { share in try await grace.during(on: share.grant.hold.client) { try await body(share) } }
         }
     }
 
@@ -153,7 +149,9 @@ public struct Partitioner: Sendable {
         let result = await Scope.run {
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 var running: [NodeName: OneShot<Void>] = [:]
-                for try await revision in SharedConfiguration<ShareAssignment>(sessions, at: assignmentPath).updates {
+                for try await revision in SharedConfiguration<Partitioner.Assignment>(sessions, at: assignmentPath)
+                    .updates
+                {
                     let own = Set(names: revision.value.shares(of: member))
                     for share in running.keys.sorted() where !own.contains(share) {
                         running[share]?.fire(())
@@ -205,8 +203,8 @@ public struct Partitioner: Sendable {
     // MARK: - Inspecting
 
     /// Returns the current assignment of shares to members; `nil` before the first one is written. Costs one request.
-    public func assignment() async throws -> ShareAssignment? {
-        try await SharedConfiguration<ShareAssignment>(sessions, at: assignmentPath).current()?.value
+    public func assignment() async throws -> Partitioner.Assignment? {
+        try await SharedConfiguration<Partitioner.Assignment>(sessions, at: assignmentPath).current()?.value
     }
 
     /// Returns the member that holds a share, followed by the members that wait for it.

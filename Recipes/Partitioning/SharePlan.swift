@@ -55,8 +55,8 @@ package enum SharePlan {
     ///
     /// The replacement is urgent if a departed member still owns shares.
     static func correction(
-        of current: ShareAssignment?, _ shares: [String], to members: [String]
-    ) -> (new: ShareAssignment, isUrgent: Bool)? {
+        of current: Partitioner.Assignment?, _ shares: [String], to members: [String]
+    ) -> (new: Partitioner.Assignment, isUrgent: Bool)? {
         // Without members there is nothing to assign. Keep the old assignment as the starting point for the next
         // member.
         guard !members.isEmpty else { return nil }
@@ -65,26 +65,28 @@ package enum SharePlan {
         let isRight = plan.count == owners.count && plan.allSatisfy { owners[$0]?.isSameNode(as: $1) ?? false }
         guard !isRight || current == nil else { return nil }
         let present = Set(names: members)
-        let new = ShareAssignment(generation: (current?.generation ?? 0) &+ 1, owners: plan)
+        let new = Partitioner.Assignment(generation: (current?.generation ?? 0) &+ 1, owners: plan)
         return (new, owners.values.contains { !present.contains($0) })
     }
 }
 
-/// The assignment of shares to members, as the elected member last wrote it.
-public struct ShareAssignment: Codable, Hashable, Sendable, ConfigurationValue {
-    /// A number that grows by one with each new assignment.
-    public var generation: Int64
-    /// The name of the owning member, by share name.
-    public var owners: [String: String]
+extension Partitioner {
+    /// The assignment of shares to members, as the elected member last wrote it.
+    public struct Assignment: Codable, Hashable, Sendable, ConfigurationValue {
+        /// A number that grows by one with each new assignment.
+        public var generation: Int64
+        /// The name of the owning member, by share name.
+        public var owners: [String: String]
 
-    /// Creates an assignment.
-    public init(generation: Int64, owners: [String: String]) {
-        self.generation = generation
-        self.owners = owners
-    }
+        /// Creates an assignment.
+        package init(generation: Int64, owners: [String: String]) {
+            self.generation = generation
+            self.owners = owners
+        }
 
-    /// The shares of a member, sorted.
-    public func shares(of member: String) -> [String] {
-        owners.filter { $0.value.isSameNode(as: member) }.map(\.key).sorted()
+        /// The shares of a member, sorted.
+        public func shares(of member: String) -> [String] {
+            owners.filter { $0.value.isSameNode(as: member) }.map(\.key).sorted()
+        }
     }
 }

@@ -22,7 +22,7 @@ public import ConclaveCore
 ///   persistent node of the same name. `path/.removed-workers` holds the totals of the workers whose nodes have been
 ///   pruned or replaced. The sums therefore count every run that has ended, also if its worker runs again.
 /// - **Cancellation**: a cancelled worker is shown as failed even if its body returns, unless the body has called
-///   ``ProgressWorker/end(_:text:)`` itself.
+///   ``ProgressBoard/Worker/end(_:text:)`` itself.
 /// - **Session loss**: a worker keeps running but cannot report, and is shown as lost. A dashboard throws. With an
 ///   `EnsembleClient`, dashboards and reports, including the final report, continue on the next session.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
@@ -63,14 +63,14 @@ public struct ProgressBoard: Sendable {
     ///   - body: does the work, and reports it through the worker that it is given.
     public func withWorker<R>(
         _ name: String, total: Int64? = nil, text: String = "", timeout: Duration? = nil,
-        _ body: (ProgressWorker) async throws -> R
+        _ body: (ProgressBoard.Worker) async throws -> R
     ) async throws -> R {
         let worker = try await start(name, total: total, text: text, timeout: timeout)
         // The session stays open until the last report is written.
         let scope = worker.membership.keeper.openScope()
         defer { scope.leave() }
         do {
-            let warning = OverrunWarning(recipe: "progress board", path: group.path)
+            let warning = OverrunWarning(recipe: .progressBoard, path: group.path)
             let result = try await scope.run {
                 try await warning.watch(on: worker.membership.keeper.client) { try await body(worker) }
             }
@@ -83,19 +83,19 @@ public struct ProgressBoard: Sendable {
         }
     }
 
-    /// Adds a worker to the board. It is shown as running until ``ProgressWorker/end(_:text:)`` is called, and as lost
-    /// if it is dropped before that.
+    /// Adds a worker to the board. It is shown as running until ``ProgressBoard/Worker/end(_:text:)`` is called, and as
+    /// lost if it is dropped before that.
     public func start(
         _ name: String, total: Int64? = nil, text: String = "", timeout: Duration? = nil
-    ) async throws -> ProgressWorker {
+    ) async throws -> ProgressBoard.Worker {
         guard name != ProgressRecords.tallyName else {
             throw ZooKeeperError(.badArguments, path: group.path, message: "\(name) is reserved for the board")
         }
-        let report = ProgressReport(total: total, text: text)
+        let report = ProgressBoard.Report(total: total, text: text)
         let membership = try await group.join(
             as: name, payload: try report.configurationBytes(), timeout: timeout,
             removingLeftover: { client throws(ZooKeeperError) in try await records.retire(name, client) })
-        return ProgressWorker(board: self, membership: membership, report: report)
+        return ProgressBoard.Worker(board: self, membership: membership, report: report)
     }
 
     /// Removes the oldest of the finished and failed workers. Their units no longer count in the totals, and neither do
@@ -115,51 +115,30 @@ public struct ProgressBoard: Sendable {
     /// them.
     ///
     /// - Cost: one request for the names and one for each hundred workers.
-    public func summary() async throws(ZooKeeperError) -> ProgressSummary {
+    public func summary() async throws(ZooKeeperError) -> ProgressBoard.Summary {
         var ledger = ProgressLedger()
-        return ledger.take(GroupChange(from: [], to: try await group.members()), onInvalid: group.reportInvalid)
+        return ledger.take(Group.Change(from: [], to: try await group.members()), onInvalid: group.reportInvalid)
     }
 
     /// A sequence that yields a summary of all workers, and another whenever a worker reports, joins or leaves.
     ///
     /// A slow reader gets only the latest summary. The sequence ends when the iterating task is cancelled, and throws
     /// when the session is over.
-    public var summaries: Summaries { Summaries(group: group) }
+    public var summaries: some AsyncSequence<ProgressBoard.Summary, ZooKeeperError> & Sendable {
+        FeedSequence { SummaryFeed(group: group) }
+    }
 
-    /// The sequence behind ``ProgressBoard/summaries``.
-    public struct Summaries: AsyncSequence, Sendable {
-        /// The type of the elements that the sequence yields.
-        public typealias Element = ProgressSummary
-        /// The error that ends the sequence.
-        public typealias Failure = ZooKeeperError
+    /// Sums up each change of the workers.
+    private struct SummaryFeed: Feed {
+        private let group: Group
+        private var changes: Group.ChangeFeed
+        private var ledger = ProgressLedger()
 
-        let group: Group
+        init(group: Group) { (self.group, changes) = (group, Group.ChangeFeed(group: group)) }
 
-        /// Creates an iterator that starts with the current summary.
-        public func makeAsyncIterator() -> AsyncIterator {
-            AsyncIterator(group: group)
-        }
-
-        /// An iterator over the summaries of a board.
-        public struct AsyncIterator: AsyncIteratorProtocol {
-            private let group: Group
-            private var changes: Group.Changes.AsyncIterator
-            private var ledger = ProgressLedger()
-
-            init(group: Group) { (self.group, changes) = (group, group.changes.makeAsyncIterator()) }
-
-            /// The next summary; `nil` once the task was cancelled.
-            public mutating func next() async throws(ZooKeeperError) -> ProgressSummary? {
-                guard let change = try await changes.next() else { return nil }
-                return ledger.take(change, onInvalid: group.reportInvalid)
-            }
-
-            /// Returns the next element, as `next()` does, for callers that are isolated to an actor.
-            public mutating func next(
-                isolation actor: isolated (any Actor)?
-            ) async throws(ZooKeeperError) -> ProgressSummary? {
-                try await next()
-            }
+        mutating func next() async throws(ZooKeeperError) -> ProgressBoard.Summary? {
+            guard let change = try await changes.next() else { return nil }
+            return ledger.take(change, onInvalid: group.reportInvalid)
         }
     }
 }
@@ -167,6 +146,6 @@ public struct ProgressBoard: Sendable {
 extension Group {
     /// Reports a member of a progress board whose node holds no report.
     fileprivate func reportInvalid(_ name: String, _ error: any Error) {
-        sessions.session.reportSkipped(NodePath.text(of: name, below: path), of: ProgressRecords.recipe, error)
+        sessions.session.reportSkipped(NodePath.text(of: name, below: path), of: .progressBoard, error)
     }
 }

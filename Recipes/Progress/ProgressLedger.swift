@@ -5,7 +5,7 @@ import ConclaveCore
 package struct ProgressLedger: Sendable {
     private struct Entry {
         var worker: GroupMember
-        var report: ProgressReport
+        var report: ProgressBoard.Report
         var isLost = false
         /// The last reports as (milliseconds, units done), the oldest first.
         var samples: [(time: Int64, done: Int64)] = []
@@ -27,8 +27,8 @@ package struct ProgressLedger: Sendable {
     ///
     /// - Parameter onInvalid: receives the name of each changed node that holds no report, and the decoder's error.
     package mutating func take(
-        _ change: GroupChange, onInvalid: (String, any Error) -> Void = { _, _ in }
-    ) -> ProgressSummary {
+        _ change: Group.Change, onInvalid: (String, any Error) -> Void = { _, _ in }
+    ) -> ProgressBoard.Summary {
         for member in change.left { leave(NodeName(member.name)) }
         for member in change.joined + change.changed { report(member, onInvalid) }
         while lost.count > Self.lostLimit { entries[lost.removeFirst()] = nil }
@@ -49,9 +49,9 @@ package struct ProgressLedger: Sendable {
 
     private mutating func report(_ member: GroupMember, _ onInvalid: (String, any Error) -> Void) {
         let name = NodeName(member.name)
-        let report: ProgressReport
+        let report: ProgressBoard.Report
         do {
-            report = try ProgressReport(configurationBytes: member.payload)
+            report = try ProgressBoard.Report(configurationBytes: member.payload)
         } catch {
             onInvalid(member.name, error)
             // The node does not hold a report, so count it as invalid instead of showing it as a worker.
@@ -78,20 +78,20 @@ package struct ProgressLedger: Sendable {
     }
 
     /// The current state of all workers.
-    package var summary: ProgressSummary {
+    package var summary: ProgressBoard.Summary {
         let tally = NodeName(ProgressRecords.tallyName)
         let workers = entries.filter { $0.key != tally }.map { _, entry in
-            WorkerProgress(
+            ProgressBoard.Entry(
                 name: entry.worker.name, state: state(entry), report: entry.report, rate: rate(entry),
                 startedMilliseconds: entry.worker.joinedMilliseconds,
                 reportedMilliseconds: entry.worker.writtenMilliseconds)
         }
-        return ProgressSummary(
+        return ProgressBoard.Summary(
             workers: workers.sorted { NodeName($0.name) < NodeName($1.name) }, invalid: invalid.count,
             removed: entries[tally]?.report)
     }
 
-    private func state(_ entry: Entry) -> WorkerProgress.State {
+    private func state(_ entry: Entry) -> ProgressBoard.Entry.State {
         if entry.isLost { return .lost }
         return switch entry.report.state {
         case .running: .running

@@ -9,8 +9,6 @@ import RecipeLayouts
 /// The tally has the format of a finished worker's report, so a reader that does not know its name still computes
 /// correct totals.
 struct ProgressRecords: Sendable {
-    /// The name of the progress board in events.
-    static let recipe = "progress board"
     static let tallyName = RecipeMarks.tallyName
     /// The number of records that one transaction removes.
     private static let batchLimit = 32
@@ -20,7 +18,7 @@ struct ProgressRecords: Sendable {
     private struct Tally {
         let version: Int32
         /// The sum is `nil` if the node holds no report.
-        let sum: ProgressReport?
+        let sum: ProgressBoard.Report?
     }
 
     let group: Group
@@ -35,7 +33,7 @@ struct ProgressRecords: Sendable {
     /// a connection it returns early and continues in the background, on the next session if necessary.
     ///
     /// - Parameter owner: the session that created the worker's node.
-    func leave(_ last: ProgressReport, at path: String, replacing owner: SessionID?) async {
+    func leave(_ last: ProgressBoard.Report, at path: String, replacing owner: SessionID?) async {
         let (client, done) = (group.sessions.session, OneShot<Void>())
         let first = client.cleanUp(at: path, to: "record a worker's last report") { client throws(ZooKeeperError) in
             do throws(ZooKeeperError) {
@@ -47,7 +45,7 @@ struct ProgressRecords: Sendable {
                 }
             } catch {
                 if error.code.isWorthReconnecting || error.isSessionOver { throw error }
-                client.report(error, of: Self.recipe, at: path, "the worker's last report is not recorded")
+                client.report(error, of: .progressBoard, at: path, "the worker's last report is not recorded")
                 // The record cannot be written, so at least delete the node that shows the worker as running.
                 client.removeIfOwned(path)
             }
@@ -144,7 +142,7 @@ struct ProgressRecords: Sendable {
     private func remove(
         _ records: ArraySlice<GroupMember>, addingTo old: Tally?, _ client: ZooKeeperClient
     ) async throws(ZooKeeperError) -> Tally {
-        var sum = old?.sum ?? ProgressReport(total: 0, state: .finished)
+        var sum = old?.sum ?? ProgressBoard.Report(total: 0, state: .finished)
         for report in records.compactMap({ Self.report(in: $0.payload) }) {
             sum.done = sum.done.addingClamped(report.done)
             // If the worker had no total, use its completed units. Otherwise the board's total would stay unknown
@@ -195,5 +193,7 @@ struct ProgressRecords: Sendable {
     }
 
     /// Decodes a report; returns `nil` if the data is not a report. The board's readers report such a node.
-    static func report(in bytes: [UInt8]) -> ProgressReport? { try? ProgressReport(configurationBytes: bytes) }
+    static func report(in bytes: [UInt8]) -> ProgressBoard.Report? {
+        try? ProgressBoard.Report(configurationBytes: bytes)
+    }
 }

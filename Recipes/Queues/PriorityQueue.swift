@@ -2,6 +2,7 @@ public import ConclaveClient
 public import ConclaveCore
 import RecipeLayouts
 
+// SAFETY: The class adds no stored property.
 /// A queue that several processes share, in which the most urgent item comes first.
 ///
 /// ```swift
@@ -19,17 +20,15 @@ import RecipeLayouts
 ///   `<path>/entry-<priority>-<n>` as in kazoo's `Queue`. Items of both layouts share one order, and an item without a
 ///   priority has priority 0.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
-public final class PriorityQueue<Item: QueueItem>: Sendable {
-    private let sessions: QueueSessions<Item>
-    var core: QueueCore<Item> { sessions.core }
-
+public final class PriorityQueue<Item: Sendable>: SharedQueue<Item>, @unchecked Sendable {
     /// Creates a handle for the queue at a path. The queue's node is created on first use.
     ///
     /// - Parameters:
     ///   - client: the session that puts and takes.
     ///   - path: the parent of the items. It must not be the root or be used for anything else.
     ///   - limit: the maximum number of items, including claimed and paused items; `nil` for no limit.
-    ///   - deliveries: how often an item is handed out before it goes to the ``deadLetters``; `nil` for no limit.
+    ///   - deliveries: how often an item is handed out before it goes to the ``SharedQueue/deadLetters``; `nil` for no
+    ///     limit.
     ///   - layout: how this client names the items that it puts: as Curator does, or as kazoo does, which allows
     ///     priorities from 0 to 999.
     ///   - identity: the name under which other clients see this consumer. The default is the host name and the process
@@ -38,13 +37,25 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     public init(
         _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 10,
         layout: QueueLayout = .curator, identity: String? = nil, acl: [ACL] = .clientDefault
-    ) {
-        sessions = QueueSessions(
+    ) where Item: Codable {
+        super.init(
             client,
             QueueSettings(
-                path: path, ordering: .priority, layout: layout, limit: limit.map { max(1, $0) },
-                deliveryLimit: deliveries.map { max(1, $0) }, identity: identity ?? client.runtime.processIdentity,
-                acl: acl))
+                at: path, .priority, layout, limit: limit, deliveries: deliveries, identity: identity, acl: acl, client),
+            .codableItem)
+    }
+
+    /// Does the same for a type that is not `Codable`, and has its own conversions instead.
+    @_disfavoredOverload
+    public init(
+        _ client: any SessionSource, at path: String, limit: Int? = nil, deliveries: Int? = 10,
+        layout: QueueLayout = .curator, identity: String? = nil, acl: [ACL] = .clientDefault
+    ) where Item: QueueItem {
+        super.init(
+            client,
+            QueueSettings(
+                at: path, .priority, layout, limit: limit, deliveries: deliveries, identity: identity, acl: acl, client),
+            .item)
     }
 
     /// Puts an item behind those of the same priority. Waits while the queue is full.
@@ -64,76 +75,6 @@ public final class PriorityQueue<Item: QueueItem>: Sendable {
     public func tryPut(_ item: Item, priority: Int32) async throws -> Bool {
         try await sessions.tryPut(item, at: .priority(priority))
     }
-
-    /// Takes the most urgent item out of the queue. Waits while there is none.
-    public func take(timeout: Duration? = nil) async throws(ZooKeeperError) -> Item {
-        try await sessions.takeFirst(timeout: timeout)
-    }
-
-    /// Takes the most urgent item; `nil` if there is none.
-    public func tryTake() async throws(ZooKeeperError) -> Item? {
-        try await core.taker.take(upTo: 1, .once)?.first
-    }
-
-    /// Hands items to the body as ``DistributedQueue/consume(pauses:onFailure:until:_:)`` does.
-    public func consume(
-        pauses: RetryPauses = .init(), onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
-        until end: (@Sendable () async throws -> Void)? = nil,
-        _ body: (QueueDelivery<Item>) async throws -> Void
-    ) async throws(ZooKeeperError) {
-        try await sessions.consume(pauses: pauses, onFailure: onFailure, until: end, body)
-    }
-
-    /// Hands up to `concurrency` items at a time to the body, each in its own task, until the calling task is
-    /// cancelled.
-    public func consume(
-        concurrency: Int, pauses: RetryPauses = .init(),
-        onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
-        _ body: @escaping @Sendable (QueueDelivery<Item>) async throws -> Void
-    ) async throws(ZooKeeperError) {
-        try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: nil, body)
-    }
-
-    /// Hands up to `concurrency` items at a time to the body. When `end` returns or throws, the items in progress are
-    /// finished and the call returns.
-    public func consume(
-        concurrency: Int, pauses: RetryPauses = .init(),
-        onFailure: (@Sendable (QueueDelivery<Item>, any Error) -> Void)? = nil,
-        until end: @escaping @Sendable () async throws -> Void,
-        _ body: @escaping @Sendable (QueueDelivery<Item>) async throws -> Void
-    ) async throws(ZooKeeperError) {
-        try await sessions.consume(concurrency: concurrency, pauses: pauses, onFailure: onFailure, until: end, body)
-    }
-
-    /// Claims the most urgent free item. Waits while there is none.
-    public func receive(timeout: Duration? = nil) async throws(ZooKeeperError) -> QueueDelivery<Item> {
-        try await sessions.claimFirst(timeout: timeout)
-    }
-
-    /// Claims the most urgent free item; `nil` if there is none.
-    public func tryReceive() async throws(ZooKeeperError) -> QueueDelivery<Item>? {
-        try await core.taker.claim(.once)
-    }
-
-    /// Returns the number of items, including claimed and paused ones. Costs one request.
-    public func count() async throws(ZooKeeperError) -> Int {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.putter.count() }
-    }
-
-    /// Lists items, most urgent first, including claimed and paused ones. Costs one request, plus one for each
-    /// hundred items.
-    public func list(limit: Int = 1_000) async throws(ZooKeeperError) -> [QueueEntry] {
-        try await sessions.ask { core throws(ZooKeeperError) in try await core.browser.list(limit: limit) }
-    }
-
-    /// Streams the entries of ``list(limit:)`` to `body`, for queues that do not fit in memory.
-    package func forEach(limit: Int, _ body: (QueueEntry) -> Void) async throws(ZooKeeperError) {
-        try await core.browser.forEach(limit: limit, body)
-    }
-
-    /// The queue of items that reached the delivery limit or could not be decoded as an `Item`. You can list them and
-    /// take them.
-    public var deadLetters: DistributedQueue<[UInt8]> { sessions.deadLetters }
 
     /// Moves dead letters back into the queue with the given priority; see
     /// ``DistributedQueue/retryDeadLetters(limit:)``.

@@ -6,19 +6,20 @@ import RecipeLayouts
 ///
 /// A put creates sequential nodes. A take deletes an item, and a claim creates an ephemeral node that reserves the item
 /// for one consumer; ``QueueNodes`` shows the layout.
-final class QueueCore<Item: QueueItem>: QueuePart {
+final class QueueCore<Item: Sendable>: QueuePart {
     let client: ZooKeeperClient
     let settings: QueueSettings
     let putter: QueuePutter
     let taker: QueueTaker<Item>
 
-    init(_ client: ZooKeeperClient, _ settings: QueueSettings) {
+    init(_ client: ZooKeeperClient, _ settings: QueueSettings, _ coding: ValueCoding<Item>) {
         let reader = QueueReader(client, settings)
         let transactions = QueueTransactions(reader)
         (self.client, self.settings) = (client, settings)
         putter = QueuePutter(transactions)
         let paused = PausedItems(transactions)
-        taker = QueueTaker(reader: reader, dueItems: DueItems(paused), earlierPauses: EarlierPauses(paused))
+        taker = QueueTaker(
+            reader: reader, dueItems: DueItems(paused), earlierPauses: EarlierPauses(paused), coding: coding)
     }
 
     var browser: QueueBrowser { QueueBrowser(client: client, nodes: nodes, ordering: settings.ordering) }

@@ -12,7 +12,7 @@ package struct QueueOperator: Sendable {
             client,
             QueueSettings(
                 path: path, ordering: .arrival, layout: layout, limit: nil, deliveryLimit: nil,
-                identity: client.runtime.processIdentity, acl: .clientDefault))
+                identity: client.runtime.processIdentity, acl: .clientDefault), .item)
     }
 
     private var client: ZooKeeperClient { core.client }

@@ -33,7 +33,7 @@ extension QueuePart {
 
     /// Reports an error that no call of the queue throws.
     func report(_ error: any Error, _ consequence: @autoclosure () -> String) {
-        client.report(error, of: "queue", at: settings.path, consequence())
+        client.report(error, of: .queue, at: settings.path, consequence())
     }
 
     /// Waits for a connection if there is none. Callers do this before they send a transaction, because until then a

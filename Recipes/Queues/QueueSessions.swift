@@ -6,22 +6,24 @@ import Synchronization
 
 /// Runs a queue's calls across sessions. Marks, claims and read-ahead state belong to one session, so each new session
 /// gets a new ``QueueCore``.
-final class QueueSessions<Item: QueueItem>: Sendable {
+final class QueueSessions<Item: Sendable>: Sendable {
     private let sessions: any SessionSource
     private let settings: QueueSettings
+    private let coding: ValueCoding<Item>
     private let present: Mutex<QueueCore<Item>>
 
-    init(_ sessions: any SessionSource, _ settings: QueueSettings) {
+    init(_ sessions: any SessionSource, _ settings: QueueSettings, _ coding: ValueCoding<Item>) {
         self.sessions = sessions
         self.settings = settings
-        present = Mutex(QueueCore(sessions.session, settings))
+        self.coding = coding
+        present = Mutex(QueueCore(sessions.session, settings, coding))
     }
 
     var core: QueueCore<Item> {
         let client = sessions.session
         let known = present.withLock { $0 }
         guard known.client !== client else { return known }
-        let new = QueueCore<Item>(client, settings)
+        let new = QueueCore<Item>(client, settings, coding)
         return present.withLock { core in
             // Another task may have installed a core for this session already.
             if core.client !== client { core = new }
@@ -52,7 +54,7 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         } catch {
             if timeout.map({ $0 > .zero }) == true {
                 TimeoutWarning.check(
-                    error, of: "queue", at: settings.path, present.withLock { $0.client },
+                    error, of: .queue, at: settings.path, present.withLock { $0.client },
                     causes: "either the consumers are slow, or too many items are put")
             }
             // Earlier batches stay in the queue.
@@ -72,11 +74,6 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         try await run(timeout: timeout) { core, waitPolicy throws(ZooKeeperError) in
             try await core.taker.take(upTo: count, waitPolicy)
         }
-    }
-
-    /// Takes the first item, waiting while there is none.
-    func takeFirst(timeout: Duration?) async throws(ZooKeeperError) -> Item {
-        try await take(upTo: 1, timeout: timeout)[0]
     }
 
     /// Claims the first free item. Retrying on the next session is safe, because a claim disappears with its session.
@@ -118,17 +115,8 @@ final class QueueSessions<Item: QueueItem>: Sendable {
         until end: (@Sendable () async throws -> Void)?,
         _ consume: (QueueCore<Item>, GracefulShutdown) async throws(ZooKeeperError) -> Void
     ) async throws(ZooKeeperError) {
-        guard let end else {
-            return try await run(timeout: nil) { core, _ throws(ZooKeeperError) in
-                try await consume(core, GracefulShutdown())
-            }
-        }
-        do throws(ZooKeeperError) {
-            try await GracefulShutdown.runWithoutCancelling(at: end) { shutdown throws(ZooKeeperError) in
-                try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, shutdown) }
-            }
-        } catch {
-            guard Task.isCancelled else { throw error }
+        try await GracefulShutdown.runWithoutCancelling(at: end) { shutdown throws(ZooKeeperError) in
+            try await run(timeout: nil) { core, _ throws(ZooKeeperError) in try await consume(core, shutdown) }
         }
     }
 
@@ -157,6 +145,6 @@ final class QueueSessions<Item: QueueItem>: Sendable {
     }
 
     private func payloads(of items: [Item]) throws -> ArraySlice<[UInt8]> {
-        try items.map { settings.layout.data(for: try $0.queueBytes()) }[...]
+        try items.map { settings.layout.data(for: try coding.write($0)) }[...]
     }
 }

@@ -6,9 +6,9 @@ extension Schedule {
     /// One run, as the job sees it. Times are milliseconds since 1970.
     public struct Run: Sendable {
         /// The time at which the run was due. If the run covers several missed due times, this is the last of them.
-        public let dueMilliseconds: Int64
+        package let dueMilliseconds: Int64
         /// The first due time that the run covers. It equals `dueMilliseconds` unless missed times were joined.
-        public let firstDueMilliseconds: Int64
+        package let firstDueMilliseconds: Int64
         /// The attempt number, which is 1 unless an earlier run for the same due time was interrupted.
         public let attempt: Int
         /// A fencing token greater than the tokens of all earlier runs.
@@ -64,9 +64,9 @@ extension Schedule {
     /// ensemble's clock.
     public struct Record: Hashable, Sendable, Codable {
         /// The first due time that this record covers.
-        public let firstDueMilliseconds: Int64
+        package let firstDueMilliseconds: Int64
         /// The last due time that this record covers.
-        public let dueMilliseconds: Int64
+        package let dueMilliseconds: Int64
         /// The attempt number, counted from 1; 0 for skipped due times.
         public let attempt: Int
         /// The identity of the scheduler.
@@ -78,9 +78,9 @@ extension Schedule {
         /// The run's fencing token.
         public internal(set) var token: FencingToken?
         /// When the run began.
-        public internal(set) var startedMilliseconds: Int64?
+        package internal(set) var startedMilliseconds: Int64?
         /// When the job ended, if that is known.
-        public internal(set) var endedMilliseconds: Int64?
+        package internal(set) var endedMilliseconds: Int64?
         /// The serial number of the request for a manual run; `nil` for a scheduled run.
         package internal(set) var request: Int?
 
@@ -103,17 +103,15 @@ extension Schedule {
         public let timetable: String
         /// The first due time that no scheduler has handled, in milliseconds since 1970. It is in the past if the job
         /// is overdue.
-        public let nextMilliseconds: Int64?
+        package let nextMilliseconds: Int64?
         /// The last ten records, oldest first.
         public let runs: [Record]
         /// The active scheduler, followed by the standbys.
         public let schedulers: [Contender]
         /// When the present pause began; `nil` if the schedule is not paused.
-        public let pausedMilliseconds: Int64?
+        package let pausedMilliseconds: Int64?
         /// Whether a manual run has been requested and has not started yet.
         public let isRunRequested: Bool
-        /// Whether the latest active scheduler supports pauses and manual runs; see `docs/reference/Upgrading.md`.
-        package let isControlled: Bool
         /// When this status was read, by this machine's clock.
         package let readMilliseconds: Int64
         private let resumedMilliseconds: Int64?
@@ -125,7 +123,6 @@ extension Schedule {
             self.schedulers = schedulers
             pausedMilliseconds = control.pausedSince
             isRunRequested = control.requested != nil
-            isControlled = state.controlled == true
             readMilliseconds = now
             resumedMilliseconds = control.resumed
         }

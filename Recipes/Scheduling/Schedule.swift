@@ -10,8 +10,8 @@ import RecipeLayouts
 /// try await nightly.run { run in try await writeReport(fencingToken: run.token) }
 /// ```
 ///
-/// Every process calls ``run(_:)``. One of them is the active scheduler and runs the job, while the others stand by
-/// without being woken.
+/// Every process calls ``run(until:_:)``. One of them is the active scheduler and runs the job, while the others stand
+/// by without being woken.
 ///
 /// - **Guarantee**: the scheduler claims each due time in the ensemble before it starts the run. Due times are claimed
 ///   in order, and each at most `attempts` times. Each run has a fencing token above those of all earlier runs.
@@ -83,37 +83,18 @@ public struct Schedule: Sendable {
         schedulers = Contenders(client, at: Self.schedulersPath(path), identity: identity, acl: acl)
     }
 
-    /// Creates a handle for a schedule whose job has no time limit.
-    @_disfavoredOverload
-    public init(
-        _ client: any SessionSource, at path: String, _ timetable: Timetable, missed: Missed = .join,
-        overrun: Overrun = .delay, attempts: Int = 1, identity: String? = nil, acl: [ACL] = .clientDefault
-    ) {
-        self.init(
-            client, at: path, timetable, missed: missed, overrun: overrun, attempts: attempts, timeLimit: nil,
-            identity: identity, acl: acl)
-    }
-
     /// Acts as a scheduler until the task is cancelled. It then cancels a running job, waits for that job, hands over
     /// to a standby and returns. The run of a cancelled job counts as interrupted, even if the job returns.
     ///
-    /// - Parameter job: the work of one run. Its errors are recorded and reported to the client's instruments, and do
-    ///   not stop the schedule.
+    /// - Parameters:
+    ///   - end: requests a graceful shutdown by returning or throwing. A running job is then allowed to finish.
+    ///   - job: the work of one run. Its errors are recorded and reported to the client's instruments, and do not stop
+    ///     the schedule.
     /// - Throws: the error that ended the session, if no new session follows; `noAuth`; `dataInconsistency` if the path
     ///   is used for something else.
-    public func run(_ job: (Run) async throws -> Void) async throws {
-        try await run(closing: OneShot(), job)
-    }
-
-    /// Acts as a scheduler until `end` returns or the task is cancelled. After `end`, a running job is allowed to
-    /// finish.
-    ///
-    /// - Parameters:
-    ///   - end: triggers the graceful shutdown by returning or throwing. Its error is ignored.
-    ///   - job: as in ``run(_:)``.
-    public func run(
-        until end: @escaping @Sendable () async throws -> Void, _ job: (Run) async throws -> Void
-    ) async throws {
+    public func run(until end: (@Sendable () async throws -> Void)? = nil, _ job: (Run) async throws -> Void)
+        async throws
+    {
         try await GracefulShutdown.runWithoutCancelling(at: end) { try await serve(until: $0, job) }
     }
 
@@ -124,7 +105,7 @@ public struct Schedule: Sendable {
 
     private func serve(until shutdown: GracefulShutdown, _ job: (Run) async throws -> Void) async throws {
         try await RepeatedBody.track { runs in
-            try await Standby.serve(among: schedulers, as: Scheduler.recipe, until: shutdown, standingBy: standBy) {
+            try await Standby.serve(among: schedulers, as: .schedule, until: shutdown, standingBy: standBy) {
                 try await Scheduler(schedule: self, hold: $0, shutdown: shutdown)
                     .run { run in try await runs.run { try await job(run) } }
             }
@@ -138,7 +119,7 @@ public struct Schedule: Sendable {
         guard let status = try? await admin.statusAsStandby() else { return }
         if status.timetable != rules.timetable.description {
             let reason = "the scheduler on duty uses \(status.timetable); this one has \(rules.timetable)"
-            schedulers.sessions.session.tell(RecipeEvent(.differs, of: Scheduler.recipe, at: path, reason: reason))
+            schedulers.sessions.session.tell(RecipeEvent(.differs, of: .schedule, at: path, reason: reason))
         }
         observer?(status)
     }
@@ -160,7 +141,7 @@ public struct Schedule: Sendable {
     ///
     /// Returns once the request is stored. Further requests before that run starts are merged into it.
     ///
-    /// - Throws: `noNode` if no scheduler that supports such requests has run at this path. After `connectionLoss` the
+    /// - Throws: `noNode` if no scheduler has run at this path. After `connectionLoss` the
     ///   outcome is unknown.
     public func runNow() async throws(ZooKeeperError) { try await admin.requestRun() }
 

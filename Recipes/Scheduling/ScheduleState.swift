@@ -55,7 +55,7 @@ package struct ScheduleState: Equatable, NodeRecord {
     /// When a scheduler with a different timetable took over. Due times of ``timetable`` up to then must still be
     /// handled.
     package private(set) var changed: Int64?
-    /// Whether the scheduler that last wrote this state obeys ``ScheduleControl``. Other schedulers drop this key.
+    /// Says that the scheduler obeys ``ScheduleControl``. The tool of release 0.4.0 reports a failure without this key.
     package private(set) var controlled: Bool?
     /// All due times up to and including this time have been handled.
     package private(set) var done: Int64

@@ -23,8 +23,6 @@ struct Scheduler: Sendable {
 
     typealias Job = (Schedule.Run) async throws -> Void
 
-    static let recipe = "schedule"
-
     let schedule: Schedule
     let hold: Hold
     let shutdown: GracefulShutdown
@@ -147,9 +145,9 @@ struct Scheduler: Sendable {
             check: .check(path, version: claim.stat.version))
         state.began(at: claim.stat.mtime, run.token)
         var (outcome, failure): (Schedule.Outcome, (any Error)?) = (.succeeded, nil)
-        let warning = OverrunWarning(recipe: Self.recipe, path: schedule.path)
+        let warning = OverrunWarning(recipe: .schedule, path: schedule.path)
         do {
-            try await client.within(RecipeStep(.run, of: Self.recipe, at: schedule.path)) {
+            try await client.within(RecipeStep(.run, of: .schedule, at: schedule.path)) {
                 try await TimeLimit.run(schedule.timeLimit, on: client, warning: warning, expiry: run.expiry) {
                     try await job(run)
                 }
@@ -166,7 +164,7 @@ struct Scheduler: Sendable {
         if let reason {
             client.tell(
                 RecipeEvent(
-                    .failed, of: Self.recipe, at: schedule.path, after: time, token: run.token.rawValue, reason: reason)
+                    .failed, of: .schedule, at: schedule.path, after: time, token: run.token.rawValue, reason: reason)
             )
         }
         return outcome
@@ -191,7 +189,7 @@ struct Scheduler: Sendable {
     }
 
     private func tell(_ kind: RecipeEvent.Kind, _ reason: String?) {
-        client.tell(RecipeEvent(kind, of: Self.recipe, at: schedule.path, reason: reason))
+        client.tell(RecipeEvent(kind, of: .schedule, at: schedule.path, reason: reason))
     }
 
     /// Atomically writes the new state and the operators' remaining requests. Returns `nil` if an operator has changed

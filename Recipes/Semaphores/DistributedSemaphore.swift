@@ -76,17 +76,11 @@ public struct DistributedSemaphore: Sendable {
     /// - Parameters:
     ///   - permits: the number of leases, which are granted together or not at all.
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue, see ``acquire(permits:timeout:onPosition:)``.
     ///   - body: runs while the leases are held. The grant has the fencing token.
     /// - Throws: as ``DistributedLock/withLock(timeout:onPosition:_:)``.
     public func withLease<R>(
-        permits: Int = 1, timeout: Duration? = nil, _ body: (LockGrant) async throws -> R
-    ) async throws -> R {
-        try await withLease(permits: permits, timeout: timeout, onPosition: nil, body)
-    }
-
-    /// Runs the body under the leases, and reports the position in the queue to `onPosition` while it waits.
-    public func withLease<R>(
-        permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?,
+        permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil,
         _ body: (LockGrant) async throws -> R
     ) async throws -> R {
         let grant = try await acquire(permits: permits, timeout: timeout, onPosition: onPosition)
@@ -110,22 +104,13 @@ public struct DistributedSemaphore: Sendable {
     /// - Parameters:
     ///   - permits: the number of leases, which are granted together or not at all.
     ///   - timeout: how long to wait at most; `nil` waits without a limit, zero tries once.
+    ///   - onPosition: is called with the place in the queue. The number ahead counts the earlier waiters plus the
+    ///     leases that must be returned first.
     /// - Throws: `badArguments` for more permits than a fixed limit, or fewer than one; otherwise the same errors as
     ///   ``DistributedLock/acquire(timeout:onPosition:)``.
-    public func acquire(permits: Int = 1, timeout: Duration? = nil) async throws(ZooKeeperError) -> LockGrant {
-        try await acquire(permits: permits, timeout: timeout, onPosition: nil)
-    }
-
-    /// Waits for leases until `deadline`.
-    public func acquire(permits: Int = 1, until deadline: ContinuousClock.Instant) async throws(ZooKeeperError)
-        -> LockGrant
-    {
-        try await acquire(permits: permits, timeout: deadline - sessions.runtime.continuousNow)
-    }
-
-    /// Waits for leases, and reports the position in the queue; see ``DistributedLock/acquire(timeout:onPosition:)``.
-    /// The number ahead counts the earlier waiters plus the leases that must be returned first.
-    public func acquire(permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)?)
+    public func acquire(
+        permits: Int = 1, timeout: Duration? = nil, onPosition: (@Sendable (QueuePosition) -> Void)? = nil
+    )
         async throws(ZooKeeperError) -> LockGrant
     {
         let isTry = timeout.map { $0 <= .zero } ?? false
@@ -201,7 +186,7 @@ public struct DistributedSemaphore: Sendable {
                 .badArguments, path: plan.path, message: "invalid number of leases: \(permits) (the limit is \(most))")
         }
         return try await Hold.acquire(
-            "semaphore", from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience, countingAt: [plan.path]
+            .semaphore, from: sessions, at: plan.path, acl: plan.acl, by: deadline, patience, countingAt: [plan.path]
         ) { attempt throws(ZooKeeperError) -> Hold? in
             guard let leases = try await SemaphoreContender(attempt, plan, permits: permits, report: report).run()
             else { return nil }
@@ -215,5 +200,5 @@ public struct DistributedSemaphore: Sendable {
     }
 
     /// The most leases that one acquire may ask for.
-    public static let permitLimit = RecipeLimits.permits.value
+    package static let permitLimit = RecipeLimits.permits.value
 }

@@ -7,7 +7,7 @@ import RecipeLayouts
 /// _c_<uuid>-stored4-lease-0000000005    the limit's node held 4 when the lease was granted
 /// ```
 ///
-/// Curator and earlier releases only count the leases, so they accept these names.
+/// Curator and release 0.4.0 only count the leases, so they accept these names.
 struct LeaseLimit: Equatable {
     let number: Int
     /// Whether the limit comes from a node.
@@ -21,7 +21,7 @@ struct LeaseLimit: Equatable {
 }
 
 extension LeaseLimit {
-    /// Returns `nil` if the name states no limit, as those of Curator and earlier releases do not.
+    /// Returns `nil` if the name states no limit, as those of Curator and release 0.4.0 do not.
     init?(lease name: String) {
         // Drop "-lease-" and the ten digits of the sequence number.
         let head = name.utf8.dropLast(ContenderMarks.lease.utf8CodeUnitCount + 11)

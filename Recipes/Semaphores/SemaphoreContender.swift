@@ -141,7 +141,7 @@ final class SemaphoreContender {
         let reason =
             "\(count) leases are held although a holder's limit is \(limit), so a client of Curator or of an earlier "
             + "release has a higher limit"
-        client.tell(RecipeEvent(.failed, of: "semaphore", at: plan.path, reason: reason))
+        client.tell(RecipeEvent(.failed, of: .semaphore, at: plan.path, reason: reason))
     }
 
     private func queueNames() async throws(ZooKeeperError) -> [String] {
@@ -181,7 +181,7 @@ final class SemaphoreContender {
 
     private func queue() async throws(ZooKeeperError) {
         phase = .unknown
-        let made: CreatedNode
+        let made: ZooKeeperClient.CreatedNode
         do throws(ZooKeeperError) {
             made = try await watcher.create(plan.queueNode(of: id), identity) {
                 pending = SemaphoreState.PendingReads(plan, in: &$0)
@@ -206,7 +206,7 @@ final class SemaphoreContender {
             throw ZooKeeperError(
                 .sequenceExhausted, path: plan.locks, message: "the sequence numbers of the queue are used up")
         }
-        SequenceWarning.check(name.sequence, below: plan.locks, of: "semaphore", client)
+        SequenceWarning.check(name.sequence, below: plan.locks, of: .semaphore, client)
         phase = .queued(name)
     }
 
@@ -285,7 +285,7 @@ final class SemaphoreContender {
             } catch {
                 guard !error.isInterruption else { return }
                 attempt.client.report(
-                    error, of: "semaphore", at: attempt.path, "the waiter's position is not refreshed")
+                    error, of: .semaphore, at: attempt.path, "the waiter's position is not refreshed")
             }
         }
         if isFirst { phase = .first(own) }

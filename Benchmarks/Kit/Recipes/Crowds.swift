@@ -133,7 +133,7 @@ extension RecipeMeasurement {
                     let start = ContinuousClock.now
                     let results = try await all(clients) { try await call($0, "\(environment.folder)/\(round)", size) }
                     let time = ContinuousClock.now - start
-                    for case let slot as WorkerSlot in results { await slot.release() }
+                    for case let slot as WorkerSlots.Slot in results { await slot.release() }
                     return time
                 }
             }

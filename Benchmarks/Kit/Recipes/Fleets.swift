@@ -76,10 +76,10 @@ private struct Fleet: Sendable {
                 )
                 let start = ContinuousClock.now + .seconds(1)
                 _ = try await rate(of: sessions, tally, until: count) { client, index in
-                    let queue = DistributedQueue<Coded<Duration>>(client, at: path)
+                    let queue = DistributedQueue<Stamp>(client, at: path)
                     guard index == 0 else {
                         return try await queue.consume(concurrency: tasks) { job in
-                            tally.waits.withLock { $0.append(.now - start - job.item.content) }
+                            tally.waits.withLock { $0.append(.now - start - job.item.time) }
                             try await work()
                         }
                     }
@@ -87,7 +87,7 @@ private struct Fleet: Sendable {
                         for job in 0..<count {
                             let due = start + .seconds(job) / number
                             if due > .now { try await Task.sleep(until: due) }
-                            group.addTask { try await queue.put(Coded(.now - start)) }
+                            group.addTask { try await queue.put(Stamp(time: .now - start)) }
                         }
                     }
                 }
@@ -150,4 +150,9 @@ extension RecipeMeasurement {
             usual(100).stream, usual(1_000).stream, usual(32).leases,
         ]
     }()
+}
+
+/// When a job was put.
+private struct Stamp: Codable, QueueItem {
+    let time: Duration
 }

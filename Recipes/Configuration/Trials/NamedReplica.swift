@@ -8,7 +8,7 @@ import Synchronization
 /// A trial begins with a write of the unchanged value, so a replica needs no further watch and looks for a trial once
 /// for each revision. It takes a candidate only from a node that was created by that very write and never changed,
 /// which proves that its author may write the value.
-final class NamedReplica<Value: ConfigurationValue>: Sendable {
+final class NamedReplica<Value: Sendable>: Sendable {
     private let name: String
     private let follower: LiveFollower<Value>
     /// The answer that this replica's node should hold, and the session to which its token belongs.

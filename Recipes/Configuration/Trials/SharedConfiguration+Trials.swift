@@ -5,9 +5,9 @@ import RecipeLayouts
 extension SharedConfiguration {
     /// Gives a value to one replica first, and publishes it only if that replica still answers after using it.
     ///
-    /// The replica is a ``LiveConfiguration`` with a name. It decodes, validates and uses the value, while all others keep
-    /// the stored value. If the call fails or is cancelled, or its client loses its connection, the replica returns to
-    /// the stored value. A trial begins by writing the stored value again, so it raises the version by one.
+    /// The replica is a ``LiveConfiguration`` with a name. It decodes, validates and uses the value, while all others
+    /// keep the stored value. If the call fails or is cancelled, or its client loses its connection, the replica
+    /// returns to the stored value. A trial begins by writing the stored value again, so it raises the version by one.
     ///
     /// - Parameters:
     ///   - value: the candidate.
@@ -25,7 +25,7 @@ extension SharedConfiguration {
     public func publish(
         _ value: Value, afterTrialOf duration: Duration, on replica: String? = nil,
         expecting expectation: Expectation = .anything, onStart: @escaping @Sendable (String) -> Void = { _ in }
-    ) async throws -> ConfigurationRevision<Value> {
+    ) async throws -> SharedConfiguration<Value>.Revision {
         try options.validation?(value)
         return try await afterTrial(
             of: { try coding.bytes(publishing: value, over: $0, in: path) }, for: duration, on: replica,

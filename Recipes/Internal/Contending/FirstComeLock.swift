@@ -46,7 +46,7 @@ struct FirstComeLock: Sendable {
     ///
     /// - Parameter isLimited: whether the client's option `maximumWaitersPerPath` applies.
     func acquire(
-        patience: BlockingMode, deadline: Deadline, as recipe: String, isLimited: Bool = false
+        patience: BlockingMode, deadline: Deadline, as recipe: RecipeLabel, isLimited: Bool = false
     ) async throws(ZooKeeperError) -> Hold? {
         try await Hold.acquire(
             recipe, from: sessions, at: path, acl: acl, by: deadline, patience, countingAt: isLimited ? [path] : []
@@ -74,41 +74,36 @@ struct FirstComeLock: Sendable {
     private func compete(_ attempt: Attempt) async throws(ZooKeeperError) -> Claim? {
         try await attempt.client.awaitCleanup(at: path)
         let id = AttemptID(drawnBy: attempt.client)
-        // This is true from the moment a claim is sent until the claim is known to have failed.
-        var mayHold = false
-        let parent = FirstComeParent(attempt: attempt)
+        let (client, parent) = (attempt.client, FirstComeParent(attempt: attempt))
+        var write = UnconfirmedWrite()
         var isStale = false
         do throws(ZooKeeperError) {
-            while true {
-                var isClaiming = false
-                do throws(ZooKeeperError) {
-                    var claim = mayHold ? try await self.claim(of: id, attempt.client) : nil
-                    if claim == nil {
-                        mayHold = false
-                        let version = isStale ? try await parent.read() : try await parent.version()
-                        (mayHold, isClaiming, isStale) = (true, true, false)
-                        claim = try await make(id, over: version, attempt.client)
-                        (mayHold, isClaiming) = (claim != nil, false)
-                    }
-                    guard let claim else {
-                        if attempt.isTry { return nil }
-                        try await waitForHolder(attempt, parent)
-                        continue
-                    }
-                    try await parent.claimed(claim.parent)
-                    if try await attempt.isWindowOpen() { return claim }
-                } catch {
-                    if isClaiming, !error.isOutcomeUnknown, !error.code.isWorthReconnecting { mayHold = false }
-                    // The cached version is stale: another client has held the lock since, or the parent was deleted.
-                    if isClaiming, error.code == .badVersion || error.code == .noNode {
+            return try await attempt.until { () throws(ZooKeeperError) -> Claim?? in
+                var claim = try await write.find { () throws(ZooKeeperError) in try await self.claim(of: id, client) }
+                if claim == nil {
+                    let version = isStale ? try await parent.read() : try await parent.version()
+                    isStale = false
+                    do throws(ZooKeeperError) {
+                        claim = try await write.send { () throws(ZooKeeperError) in
+                            try await make(id, over: version, client)
+                        }
+                    } catch let error where error.code == .badVersion || error.code == .noNode {
+                        // Another client has held the lock since the version was cached, or the parent was deleted.
                         isStale = true
-                    } else {
-                        try await attempt.recover(from: error)
+                        return nil
                     }
                 }
+                guard let claim else {
+                    if attempt.isTry { return .some(nil) }
+                    try await waitForHolder(attempt, parent)
+                    return nil
+                }
+                try await parent.claimed(claim.parent)
+                guard try await attempt.isWindowOpen() else { return nil }
+                return claim
             }
         } catch {
-            if mayHold, !error.isSessionOver {
+            if write.mayHaveArrived, !error.isSessionOver {
                 attempt.client.cleanUp(at: path) { client throws(ZooKeeperError) in
                     if let claim = try await claim(of: id, client) { try await remove(claim, client) }
                 }

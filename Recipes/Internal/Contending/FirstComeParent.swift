@@ -13,6 +13,10 @@ struct FirstComeParent {
         var otherChanges: Int32
     }
 
+    private final class Cache: SessionLocal {
+        let states = KnownNodes.Table<CachedState>()
+    }
+
     /// The parent's data until the first claim. Creating it with data shows other clients that it is not a container.
     private static let firstData = Array("first-come lock".utf8)
 
@@ -20,7 +24,7 @@ struct FirstComeParent {
 
     private var client: ZooKeeperClient { attempt.client }
     private var path: String { attempt.path }
-    private var cache: KnownNodes.Table<CachedState> { client.locals[KnownNodes.self].firstCome }
+    private var cache: KnownNodes.Table<CachedState> { client.locals[Cache.self].states }
 
     /// Returns the parent's version for the next claim, from the cache or else by reading or creating the parent.
     func version() async throws(ZooKeeperError) -> Int32 {

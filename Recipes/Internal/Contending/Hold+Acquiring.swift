@@ -13,7 +13,7 @@ extension Hold {
     ///   - limitedPaths: the paths at which a blocking call counts towards the client's `WaiterLimit`. Elections and
     ///     the locks inside other recipes have none.
     static func acquire(
-        _ recipe: String?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
+        _ recipe: RecipeLabel?, from sessions: any SessionSource, at path: String, acl: [ACL], by deadline: Deadline,
         _ patience: BlockingMode, countingAt limitedPaths: @autoclosure () -> [String],
         _ body: @escaping @Sendable (Attempt) async throws(ZooKeeperError) -> Hold?
     ) async throws(ZooKeeperError) -> Hold? {

@@ -139,7 +139,7 @@ class LockContender {
         guard stat.ephemeralOwner == client.sessionID else { return nil }
         let name = ContenderName(NodeName(ofNodeAt: path).text)
         if let name, name.isInRange {
-            SequenceWarning.check(name.sequence, below: attempt.path, of: attempt.recipeTrace?.recipe ?? "lock", client)
+            SequenceWarning.check(name.sequence, below: attempt.path, of: attempt.recipeTrace?.recipe ?? .lock, client)
             return Node(name: name, czxid: stat.czxid)
         }
         attempt.remove(path)
@@ -201,7 +201,7 @@ class LockContender {
 
     /// Lists the parent's children, leaving out the nodes of other recipes that only look like contenders.
     private func list(for own: ContenderName?) async throws(ZooKeeperError) -> [String] {
-        let children = try await watcher.list { willList(in: &$0) }
+        let children = try await watcher.list()
         // Most listings contain only ordinary contenders, so one pass here saves several over a long queue.
         let special = children.filter { !ForeignNodes.hasStandardName($0) || HoldMarker($0) != nil }
         try await foreignNodes.inspect(at: special, below: attempt.path, before: own, with: client)
@@ -226,6 +226,7 @@ class LockContender {
     ///
     /// - Returns: `true` if a shortcut has proved that this contender is first. Otherwise the caller lists again.
     func wait(_ own: inout Node, behind predecessor: ContenderName?) async throws(ZooKeeperError) -> Bool {
+        precondition(predecessor.map { $0 < own.name } ?? true, "A contender waits for one that came after it.")
         let isFirst = try await watcher.wait(own.name, behind: predecessor) {
             // This listing only refreshes the position that is reported to the caller, so a failure is ignored.
             guard let names = try? await SharedListing.below(attempt.path, with: client).names else { return }
@@ -278,9 +279,6 @@ class LockContender {
 
     // MARK: - Hooks that a lock does not need
 
-    /// Lets a subclass send further requests in the round trip of a listing.
-    func willList(in pipeline: inout Pipeline) {}
-
     /// Lets a subclass inspect each listing. `special` holds the children that are not ordinary contenders.
     func listed(_ names: [String], special: [String], for own: ContenderName) {}
 
@@ -299,7 +297,7 @@ extension Contenders {
     /// - Cost: one round trip without contention, and one more to set watches with contention.
     func acquire(
         _ kind: ContenderKind, isShared: Bool? = nil, patience: BlockingMode, deadline: Deadline,
-        delay: Duration? = nil, report: PositionReport? = nil, as recipe: String?, isLimited: Bool = false,
+        delay: Duration? = nil, report: PositionReport? = nil, as recipe: RecipeLabel?, isLimited: Bool = false,
         using type: LockContender.Type = LockContender.self
     ) async throws(ZooKeeperError) -> Hold? {
         let isShared = isShared ?? kind.isShared

@@ -15,6 +15,14 @@ struct LockDelay {
         let delayMilliseconds: Int64
     }
 
+    private enum Phase {
+        /// The delays of the lost holds may still be running.
+        case waiting
+        /// The delays are over, and their markers have to make way for this hold's.
+        case swapping
+        case marked
+    }
+
     let attempt: Attempt
     /// The paths of the contender's nodes, all created by one transaction.
     let own: [String]
@@ -44,27 +52,27 @@ struct LockDelay {
     }
 
     private func outcome(_ orphans: [Orphan]) async throws(ZooKeeperError) -> LockContender.Outcome {
-        var (left, areOver, isMarked) = (orphans, false, false)
+        var (left, phase) = (orphans, Phase.waiting)
         while true {
             do throws(ZooKeeperError) {
-                if !left.isEmpty, !areOver {
+                if phase == .waiting, !left.isEmpty {
                     guard let rest = try await rest(of: &left) else { return .lost }
                     if rest > .zero {
                         // A non-blocking attempt gives up. The marker has its timestamp, so the delay is now running.
                         if attempt.isTry { return .busy }
                         guard try await attempt.watchExists(own[0]) != nil else { return .lost }
                         guard try await attempt.wait(upTo: rest) == nil else { continue }
-                        areOver = true
+                        phase = .swapping
                     }
                 }
-                if isMarked {
+                if phase == .marked {
                     guard try await client.exists(own[0]) != nil else { return .lost }
                 } else {
                     // Swap the markers in one transaction, which fails if one of the contender's nodes is gone.
                     var operations: [WriteOperation] = own.map { .check($0) } + left.map { .delete($0.path) }
                     if let marker { operations.append(.create(marker, [], mode: .persistent, acl: attempt.acl)) }
                     try await client.transaction(operations)
-                    (left, isMarked) = ([], true)
+                    (left, phase) = ([], .marked)
                 }
                 if try await attempt.isWindowOpen() { return .first }
             } catch {
@@ -73,9 +81,9 @@ struct LockDelay {
                     // A missing marker was deleted by another client, or by an earlier try whose reply was lost.
                     guard let cleared = left.firstIndex(where: { $0.path == error.path }) else { return .lost }
                     left.remove(at: cleared)
-                    areOver = true
+                    phase = .swapping
                 // An earlier try, whose reply was lost, has already created this hold's marker.
-                case .nodeExists: (left, isMarked) = ([], true)
+                case .nodeExists: (left, phase) = ([], .marked)
                 default: try await attempt.recover(from: error)
                 }
             }

@@ -44,7 +44,7 @@ final class PredecessorWatcher {
     /// - Parameter beside: appends further requests after the listing, unless a shortcut omits the listing.
     func create(
         _ prefix: String, _ identity: [UInt8], beside: (inout Pipeline) -> Void = { _ in }
-    ) async throws(ZooKeeperError) -> CreatedNode {
+    ) async throws(ZooKeeperError) -> ZooKeeperClient.CreatedNode {
         let line = shortcuts?.localLine(at: parent)
         while true {
             shortcuts?.reset()
@@ -79,19 +79,16 @@ final class PredecessorWatcher {
 
     var hasPendingListing: Bool { listing != nil }
 
-    /// Adds a listing to `pipeline`. The next call of ``list(beside:)`` returns its result.
+    /// Adds a listing to `pipeline`. The next call of ``list()`` returns its result.
     func requestListing(in pipeline: inout Pipeline) {
         listing = (pipeline.names(below: parent, shortcuts?.scope), client.connectionNumber)
     }
 
     /// Returns the names of the parent's children, in any order. For a reader, a shortcut may omit the other readers.
-    ///
-    /// - Parameter beside: appends further requests after the listing, unless the listing has been requested already.
-    func list(beside: (inout Pipeline) -> Void = { _ in }) async throws(ZooKeeperError) -> [String] {
+    func list() async throws(ZooKeeperError) -> [String] {
         if listing == nil {
             var pipeline = Pipeline(client)
             requestListing(in: &pipeline)
-            beside(&pipeline)
             await pipeline.send()
         }
         guard let listing = listing.take() else { preconditionFailure("a listing must have been requested") }

@@ -11,7 +11,7 @@ enum Standby {
     ///     another process take over.
     /// - Throws: an error of `work` that was not caused by losing the hold, or the reason why there is no session.
     static func serve(
-        among contenders: Contenders, as recipe: String, until shutdown: GracefulShutdown,
+        among contenders: Contenders, as recipe: RecipeLabel, until shutdown: GracefulShutdown,
         standingBy: (@Sendable () async -> Void)? = nil, _ work: (Hold) async throws -> Void
     ) async throws {
         while !shutdown.isRequested, !Task.isCancelled {

@@ -11,7 +11,7 @@ extension Hold {
     /// Reports that background work for this hold has been given up, unless it was merely interrupted.
     func report(_ error: ZooKeeperError, _ consequence: String) {
         guard !error.isInterruption else { return }
-        client.report(error, of: recipeTrace?.recipe ?? "lock", at: recipeTrace?.path ?? parent, consequence)
+        client.report(error, of: recipeTrace?.recipe ?? .lock, at: recipeTrace?.path ?? parent, consequence)
     }
 
     /// Runs a body of this hold, and reports it if it outlasts its cancellation.

@@ -68,6 +68,7 @@ package final class Hold: Sendable {
         marker: String? = nil, recipeTrace: RecipeTrace? = nil, notifier: ReleaseNotifier? = nil,
         scopes: HoldScopes = HoldScopes()
     ) {
+        precondition(!nodes.isEmpty, "A hold has no node.")
         self.client = client
         self.nodes = nodes
         self.token = token
@@ -308,6 +309,7 @@ package final class Hold: Sendable {
 
     /// Sends the first delete through the notifier. Returns `nil` if the caller must send a plain delete instead.
     private func sendNotifyingDelete() async -> Pending<[OperationResult]>? {
+        precondition(!isLive, "The next contender is told of a release while the hold is live.")
         guard let notifier, !hasTriedRemoval.load(ordering: .acquiring) else { return nil }
         // A receipt would let the next candidate skip the listing, which tells it to raise its term.
         guard !replacement.mayRecreateNode else { return nil }
@@ -325,6 +327,7 @@ package final class Hold: Sendable {
     }
 
     private func remove(after sent: Pending<[OperationResult]>?) async throws(ZooKeeperError) {
+        precondition(wasReleased, "The node of a hold is deleted before the hold has been released.")
         let isFirst = !hasTriedRemoval.exchange(true, ordering: .acquiringAndReleasing)
         defer { notifier?.waiter?.leave(.unknown) }
         func noteRemoval() {
@@ -355,7 +358,10 @@ package final class Hold: Sendable {
     /// the hold exists on the servers.
     package func guarded(_ operations: [WriteOperation]) async throws(ZooKeeperError) -> [OperationResult] {
         addDependent()
-        defer { dependents.subtract(1, ordering: .sequentiallyConsistent) }
+        defer {
+            let left = dependents.subtract(1, ordering: .sequentiallyConsistent).newValue
+            precondition(left >= 0, "A guarded write has ended twice.")
+        }
         try confirm()
         var guards: [WriteOperation] = nodes.map { .check($0.path, version: nil) }
         if case .underVersion(let version) = removal { guards.append(.check(parent, version: version)) }

@@ -16,7 +16,7 @@ final class HoldMonitors: Sendable {
     private let state = Mutex(State())
 
     /// Calls the observer, on any thread, when the hold window lapses or the session ends.
-    func observeWindow(of client: ZooKeeperClient, _ observer: @escaping @Sendable (HoldEnd) -> Void) {
+    func observeWindow(of client: ZooKeeperClient, _ observer: @escaping @Sendable (ZooKeeperClient.HoldEnd) -> Void) {
         let number = client.driver.observeHoldEnd(observer)
         keep { $0.window = (client, number) }
     }

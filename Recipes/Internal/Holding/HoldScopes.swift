@@ -37,6 +37,7 @@ final class HoldScopes: Sendable {
     func isLast(ownerLeaves: Bool) -> Bool {
         state.withLock { state in
             if ownerLeaves { state.isOwnerGone = true } else { state.nested -= 1 }
+            precondition(state.nested >= 0, "More nested scopes have ended than have begun.")
             return state.isOver
         }
     }

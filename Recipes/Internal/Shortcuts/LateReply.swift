@@ -7,7 +7,7 @@ import ConclaveCore
 /// **Why this is safe.** A reply names the only node that its request has created. If no such reply comes, the node is
 /// looked for by its id as usual.
 struct LateReply: Sendable {
-    let create: Pending<CreatedNode>
+    let create: Pending<ZooKeeperClient.CreatedNode>
 
     /// Waits for the reply and deletes the node. Returns `false` if the caller must look for the node instead.
     func deleteNode(with client: ZooKeeperClient) async throws(ZooKeeperError) -> Bool {

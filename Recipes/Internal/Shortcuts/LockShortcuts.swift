@@ -76,14 +76,16 @@ struct LockShortcuts {
 
     /// Waits for the reply to the create. If the task is cancelled first, the request becomes the ``lateReply``.
     /// Without a connection it does not, because the caller can then still prevent the request from being sent.
-    mutating func awaitReply(to create: Pending<CreatedNode>) async throws(ZooKeeperError) {
+    mutating func awaitReply(to create: Pending<ZooKeeperClient.CreatedNode>) async throws(ZooKeeperError) {
         guard await !create.arrives(), attempt.client.isConnected else { return }
         lateReply = LateReply(create: create)
         throw ZooKeeperError(.cancelled, path: attempt.path).afterWrite()
     }
 
     /// Records the contender's new node. Returns `true` if `listing` is incomplete, so that the caller must discard it.
-    mutating func created(_ node: CreatedNode, listing: Pending<Children>?, on connection: UInt32) async -> Bool {
+    mutating func created(_ node: ZooKeeperClient.CreatedNode, listing: Pending<Children>?, on connection: UInt32) async
+        -> Bool
+    {
         guard let name = ContenderName(NodeName(ofNodeAt: node.path).text) else { return false }
         waiter?.named(name, on: connection)
         guard shortListing != nil else { return false }

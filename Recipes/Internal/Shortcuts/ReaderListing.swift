@@ -3,7 +3,7 @@ import ConclaveCore
 import Synchronization
 
 /// Lets a reader list a lock's queue without the other readers, so that its cost does not grow with their number.
-/// Apache's servers and earlier releases return all children. There, a session's readers share their listings through
+/// Apache's servers return all children. There, a session's readers share their listings through
 /// the ``LocalLine`` instead.
 ///
 /// **Why this is safe.** Readers do not block a reader, and the server omits nothing else. Like a full listing, the

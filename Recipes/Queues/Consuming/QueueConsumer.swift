@@ -2,7 +2,7 @@ import ConclaveClient
 import ConclaveCore
 
 /// Claims items in one session and hands them to a body.
-struct QueueConsumer<Item: QueueItem>: Sendable {
+struct QueueConsumer<Item: Sendable>: Sendable {
     typealias Body = (QueueDelivery<Item>) async throws -> Void
     typealias Listener = @Sendable (QueueDelivery<Item>, any Error) -> Void
 
@@ -101,7 +101,7 @@ struct QueueConsumer<Item: QueueItem>: Sendable {
         let reason =
             "the closure has returned after its cancellation, so delivery \(delivery.count) of the item "
             + "\(delivery.name) counts, and the item is given back; call finish() if the work is complete"
-        core.client.tell(RecipeEvent(.failed, of: "queue", at: core.settings.path, reason: reason))
+        core.client.tell(RecipeEvent(.failed, of: .queue, at: core.settings.path, reason: reason))
         try await core.client.runToEnd { () async throws(ZooKeeperError) in try await delivery.giveBack() }
     }
 }

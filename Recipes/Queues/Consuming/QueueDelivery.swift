@@ -8,7 +8,7 @@ import Synchronization
 /// No other consumer gets the item while it is claimed. The claim ends when the item is given back, this object is
 /// dropped, the session ends, or the hold window closes (the client can no longer be sure that its session is alive).
 /// Another consumer may then be working on the item already; ``lost()`` reports such a loss.
-public final class QueueDelivery<Item: QueueItem>: Sendable {
+public final class QueueDelivery<Item: Sendable>: Sendable {
     /// The item that the producer put.
     public let item: Item
     /// The name of the item's node, which no other item of the queue has while the queue's node exists.
@@ -40,7 +40,7 @@ public final class QueueDelivery<Item: QueueItem>: Sendable {
             client: queue.client, parent: queue.nodes.item(candidate.name),
             path: queue.nodes.claim(candidate.name), token: FencingToken(claimed), isShared: false,
             removal: .underVersion(candidate.version),
-            recipeTrace: RecipeTrace("queue item", at: queue.settings.path, by: queue.client))
+            recipeTrace: RecipeTrace(.queueItem, at: queue.settings.path, by: queue.client))
         hold.begin(ownWatch: nil)
     }
 

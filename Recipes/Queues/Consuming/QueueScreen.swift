@@ -3,10 +3,11 @@ import ConclaveCore
 import RecipeLayouts
 
 /// Decodes the items that a consumer has drawn. It moves those that cannot be delivered to the dead letters.
-struct QueueScreen<Item: QueueItem>: QueuePart {
+struct QueueScreen<Item: Sendable>: QueuePart {
     let reader: QueueReader
     let dueItems: DueItems
     let earlierPauses: EarlierPauses
+    let coding: ValueCoding<Item>
 
     var transactions: QueueTransactions { dueItems.paused.transactions }
     var client: ZooKeeperClient { reader.client }
@@ -61,7 +62,7 @@ struct QueueScreen<Item: QueueItem>: QueuePart {
             do {
                 guard contents.count == 1 else { throw Undeliverable.notOneItem }
                 guard candidate.version < deliveryLimit else { throw Undeliverable.deliveryLimit }
-                let item = try Item(queueBytes: contents[0])
+                let item = try coding.read(contents[0])
                 usable.append(DrawnItem(item: item, candidate: candidate, bytes: contents[0]))
                 continue
             } catch {
@@ -141,7 +142,7 @@ extension QueuePart {
 }
 
 /// A decoded item from the read-ahead window, which the caller can now try to take or claim.
-struct DrawnItem<Item: QueueItem>: Sendable {
+struct DrawnItem<Item: Sendable>: Sendable {
     let item: Item
     let candidate: QueueCandidate
     /// The item's bytes, without Curator's envelope.

@@ -3,15 +3,18 @@ import ConclaveCore
 import Synchronization
 
 /// Takes, claims or moves drawn items with a conditional transaction, and draws again if another client was faster.
-struct QueueTaker<Item: QueueItem>: QueuePart {
+struct QueueTaker<Item: Sendable>: QueuePart {
     let reader: QueueReader
     let dueItems: DueItems
     let earlierPauses: EarlierPauses
+    let coding: ValueCoding<Item>
 
     var transactions: QueueTransactions { dueItems.paused.transactions }
     var client: ZooKeeperClient { reader.client }
     var settings: QueueSettings { reader.settings }
-    var screen: QueueScreen<Item> { QueueScreen(reader: reader, dueItems: dueItems, earlierPauses: earlierPauses) }
+    var screen: QueueScreen<Item> {
+        QueueScreen(reader: reader, dueItems: dueItems, earlierPauses: earlierPauses, coding: coding)
+    }
 
     /// Takes at least one item and at most `count`; `nil` if the caller does not wait and there is none.
     func take(upTo count: Int, _ waitPolicy: QueueWaitPolicy) async throws(ZooKeeperError) -> [Item]? {
@@ -71,6 +74,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
     {
         while true {
             var drawn = try await screen.draw(upTo: count, claims: false, from: snapshot)
+            precondition(drawn.count <= count, "More items were drawn than the caller takes.")
             if drawn.isEmpty { return nil }
             while !drawn.isEmpty {
                 let chosen = drawn
@@ -93,6 +97,7 @@ struct QueueTaker<Item: QueueItem>: QueuePart {
                 reader.giveBack(drawn.map(\.candidate))
                 throw ZooKeeperError.closing(at: settings.path)
             }
+            precondition(drawn.count <= 1, "A drawn item is neither claimed nor given back.")
             guard let got = drawn.first else { return nil }
             do throws(ZooKeeperError) {
                 let claim = try await settle(&drawn) { () async throws(ZooKeeperError) in

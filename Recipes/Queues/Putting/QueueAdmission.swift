@@ -37,6 +37,7 @@ struct QueueAdmission {
 
     /// Records that `count` items were put into `room`.
     mutating func filled(_ count: Int, of room: QueueRoom, limit: Int) {
+        precondition(count <= room.places, "More items were put than the counted room had places.")
         let (left, version) = (room.places - count, room.version.map { $0 &+ 1 } ?? 0)
         // Another producer's put voids a credit, so a session that has just seen one gets none.
         let isAlone = written == nil || written == room.version

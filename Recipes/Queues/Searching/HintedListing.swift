@@ -1,7 +1,7 @@
 import ConclaveClient
 import ConclaveCore
 
-/// Asks a Conclave server for only a few free items of a FIFO queue. A server of an earlier release answers with all
+/// Asks a Conclave server for only a few free items of a FIFO queue. A server that ignores the hint answers with all
 /// children, which then count as a ``FullListing``.
 struct HintedListing: QueueSource {
     /// All clients return to the same head, so they must spread out sooner. Asking again is cheaper than trying stale

@@ -53,6 +53,7 @@ final class QueueMarkPool: Sendable {
 
     func giveBack(_ mark: QueueMark) {
         let isKept = state.withLock { state in
+            precondition(state.free.count < state.made, "More marks are given back than were taken.")
             guard state.free.count < RecipeLimits.marks.value else { return false }
             state.free.append(mark)
             return true

@@ -38,7 +38,7 @@ final class QueueTransactions: QueuePart {
             do throws(ZooKeeperError) {
                 let results = Array(try await send(operations + checks, with: &parents).dropLast(checks.count))
                 if case .create(_, _, let mode, _)? = operations.last, mode.isSequential {
-                    SequenceWarning.check(results, of: "queue", client)
+                    SequenceWarning.check(results, of: .queue, client)
                 }
                 return results
             } catch {
@@ -93,29 +93,25 @@ final class QueueTransactions: QueuePart {
         defer { repair.map(client.repairs.end) }
         let id = AttemptID(drawnBy: client)
         var mark = marks.take()
-        // True from the moment the transaction is sent until it is certain that it was not applied.
-        var mayBeDone = false
+        var write = UnconfirmedWrite()
         do throws(ZooKeeperError) {
             while true {
-                var isSending = false
                 do throws(ZooKeeperError) {
-                    let isDone = mayBeDone ? try await client.findWrite(of: id, at: mark.path) != nil : false
                     var results: [OperationResult]?
-                    if !isDone {
-                        (mayBeDone, isSending) = (true, true)
+                    let found = try await write.find { () throws(ZooKeeperError) in
+                        try await client.findWrite(of: id, at: mark.path)
+                    }
+                    if found == nil {
                         let note = mark.write(id, padding: padding, acl: settings.acl)
-                        results = try await perform(
-                            [note] + operations(), on: taking, isFirst: isFirst, parentsACL: parentsACL)
+                        results = try await write.send { () throws(ZooKeeperError) in
+                            try await perform(
+                                [note] + operations(), on: taking, isFirst: isFirst, parentsACL: parentsACL)
+                        }
                     }
                     mark.exists = true
                     marks.giveBack(mark)
                     return results
                 } catch {
-                    // Only a rejection of the transaction proves that it was not applied. A failed read of the mark
-                    // proves nothing.
-                    if isSending {
-                        mayBeDone = error.isOutcomeUnknown || error.code.isWorthReconnecting || error.isSessionOver
-                    }
                     switch error.code {
                     case .nodeExists where error.path == mark.path: mark.exists = true
                     case .noNode where error.path == mark.path: mark.exists = false
@@ -124,12 +120,14 @@ final class QueueTransactions: QueuePart {
                 }
             }
         } catch {
-            if mayBeDone, !error.isSessionOver {
+            if write.mayHaveArrived, !error.isSessionOver {
                 undo(id, mark, restoring: taking, for: repair.take())
             } else {
                 marks.giveBack(mark)
             }
-            guard mayBeDone, error.code == .sessionExpired else { throw error.afterWrite(if: mayBeDone) }
+            guard write.mayHaveArrived, error.code == .sessionExpired else {
+                throw error.afterWrite(if: write.mayHaveArrived)
+            }
             throw ZooKeeperError(error.code, path: error.path, message: error.message, underlying: UnknownOutcome())
                 .afterWrite()
         }
@@ -165,33 +163,31 @@ final class QueueTransactions: QueuePart {
         let path = nodes.claim(candidate.name)
         let operations = nodes.claiming(
             of: candidate, QueueClaim.data(id, identity: settings.identity), acl: settings.acl)
-        // True from the moment the claim is sent until it is certain that the claim was not created.
-        var mayHave = false
+        var write = UnconfirmedWrite()
         do throws(ZooKeeperError) {
             while true {
-                var isSending = false
                 do throws(ZooKeeperError) {
-                    var zxid = mayHave ? try await client.findWrite(of: id, at: path)?.czxid : nil
+                    var zxid = try await write.find { () throws(ZooKeeperError) in
+                        try await client.findWrite(of: id, at: path)?.czxid
+                    }
                     if zxid == nil {
-                        (mayHave, isSending) = (true, true)
-                        let results = try await perform(operations, on: [candidate])
-                        guard case .dataSet(let stat)? = results.last else {
-                            throw ZooKeeperError(.protocolViolation, path: path)
+                        zxid = try await write.send { () throws(ZooKeeperError) in
+                            guard case .dataSet(let stat)? = try await perform(operations, on: [candidate]).last else {
+                                throw ZooKeeperError(.protocolViolation, path: path)
+                            }
+                            return stat.mzxid
                         }
-                        zxid = stat.mzxid
                     }
                     // Return the claim only while the session is certainly alive. Otherwise reconnect and look for the
                     // claim again.
                     if let zxid, client.isHolding { return zxid }
                     throw ZooKeeperError(.connectionLoss, path: path)
                 } catch {
-                    // A refused read does not prove that there is no claim.
-                    if isSending { mayHave = error.isOutcomeUnknown || error.code.isWorthReconnecting }
                     try await recover(from: error)
                 }
             }
         } catch {
-            if mayHave, !error.isSessionOver {
+            if write.mayHaveArrived, !error.isSessionOver {
                 client.cleanUp(at: nodes.state, to: "give back the item of an interrupted claim") {
                     [self] client throws(ZooKeeperError) in
                     guard try await client.findWrite(of: id, at: path, consistency: .latest) != nil else { return }

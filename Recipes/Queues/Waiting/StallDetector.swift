@@ -10,7 +10,8 @@ struct QueueOffer: Equatable, Sendable {
     var isOverdue = false
 }
 
-/// Decides from one poll after the other whether a queue's line has stalled, so that a call behind its head must search.
+/// Decides from one poll after the other whether a queue's line has stalled, so that a call behind its head must
+/// search.
 ///
 /// A living head leaves the line as soon as there is work. A search beside it would only take that work out of turn,
 /// and a call that leaves from the middle of the line makes its successor list all waiters.
@@ -39,11 +40,4 @@ struct StallDetector: Sendable {
 
     /// Records that a search has found nothing, so that it is not repeated until the offer changes.
     mutating func foundNothing(in offer: QueueOffer) { fruitless = offer }
-}
-
-extension Stat {
-    /// How many children were ever created below the node. `cversion` counts creations and deletions.
-    var childCreations: Int32 { (cversion &+ numChildren) >> 1 }
-
-    var childDeletions: Int32 { (cversion &- numChildren) >> 1 }
 }

@@ -22,8 +22,8 @@ import Synchronization
 ///   the old session's closures have ended, so that its nodes block nobody.
 /// - **Identities** come from the `credentials` option. An identity added with `authenticate` lasts for only one
 ///   session.
-/// - **In a service**, call ``run()`` to keep a session open at all times and close it on shutdown. Otherwise, sessions
-///   are opened on demand.
+/// - **In a service**, call ``run(until:)`` to keep a session open at all times and close it on shutdown. Otherwise,
+///   sessions are opened on demand.
 public final class EnsembleClient: SessionSource {
     private struct State {
         var session: ZooKeeperClient?
@@ -125,14 +125,34 @@ public final class EnsembleClient: SessionSource {
         }
     }
 
-    /// Keeps a session open until the calling task is cancelled or ``close()`` is called, and returns once the client
-    /// is closed.
+    /// Keeps a session open until the calling task is cancelled, `end` returns or ``close()`` is called, and returns
+    /// once the client is closed.
     ///
     /// The session is closed only after the bodies of its locks, leadership terms and other scopes have ended; see
     /// ``ZooKeeperClient/close()``.
     ///
+    /// - Parameter end: waits for the shutdown request of a service group, which should stop this client last. Throwing
+    ///   counts as returning. The closure is cancelled if the client is closed first.
     /// - Throws: a permanent failure, which is `authenticationFailed`. An unreachable ensemble is retried indefinitely.
-    public func run() async throws(ZooKeeperError) {
+    public func run(until end: (@Sendable () async throws -> Void)? = nil) async throws(ZooKeeperError) {
+        let error = await withTaskGroup(of: ZooKeeperError?.self) { group in
+            group.addTask { await self.keepSessionOpen() }
+            if let end {
+                group.addTask {
+                    // An error from `end` requests the shutdown just as a normal return does.
+                    try? await end()
+                    return nil
+                }
+            }
+            let first = await group.next() ?? nil
+            group.cancelAll()
+            return await group.reduce(first) { $0 ?? $1 }
+        }
+        if let error { throw error }
+    }
+
+    /// Returns the permanent failure that has ended the sessions, if there was one.
+    private func keepSessionOpen() async -> ZooKeeperError? {
         var failure: ZooKeeperError?
         // The loop throws only if the task is cancelled or the client is closed between two sessions.
         try? await SessionLoop.given(self).run { session -> Void? in
@@ -147,35 +167,7 @@ public final class EnsembleClient: SessionSource {
             throw $0.error
         }
         await close()
-        if let failure { throw failure }
-    }
-
-    /// Works like ``run()``, but also shuts down when `end` returns. This suits service groups that request a graceful
-    /// shutdown instead of cancelling their services. Such a group should stop this client last.
-    ///
-    /// - Parameter end: waits for the shutdown request. Throwing counts as returning. The closure is cancelled if the
-    ///   client is closed first.
-    /// - Throws: the same errors as ``run()``.
-    public func run(until end: @escaping @Sendable () async throws -> Void) async throws(ZooKeeperError) {
-        let error = await withTaskGroup(of: ZooKeeperError?.self) { group in
-            group.addTask {
-                do throws(ZooKeeperError) {
-                    try await self.run()
-                    return nil
-                } catch {
-                    return error
-                }
-            }
-            group.addTask {
-                // An error from `end` requests the shutdown just as a normal return does.
-                try? await end()
-                return nil
-            }
-            let first = await group.next() ?? nil
-            group.cancelAll()
-            return await group.reduce(first) { $0 ?? $1 }
-        }
-        if let error { throw error }
+        return failure
     }
 
     /// Closes the current session gracefully and opens no more sessions. Later calls throw `closed`. See

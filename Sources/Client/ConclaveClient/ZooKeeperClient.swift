@@ -179,8 +179,11 @@ public final class ZooKeeperClient: Sendable {
         return (state == .connected || state == .reconnected) && !scopes.isClosing
     }
 
-    /// A sequence of the session's states, starting with the current state.
-    public var states: SessionStates { SessionStates(driver: driver) }
+    /// A sequence of the session's states. It starts with the current state and ends after the final state.
+    ///
+    /// Any number of tasks may iterate, and each sees every change. A reader that falls more than 64 changes behind
+    /// loses the oldest changes.
+    public var states: some AsyncSequence<SessionState, Never> & Sendable { SessionStates(driver: driver) }
 }
 
 /// Printing or dumping a client never reveals a password or credential.

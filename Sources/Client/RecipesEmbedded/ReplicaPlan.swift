@@ -12,7 +12,7 @@ struct ReplicaPlan: Sendable {
     static let superUser = "embedded"
     static let shortestSecret = 16
 
-    /// Earlier releases expire a session up to one tick late, so the tick is short. The limits that are counted in
+    /// The shortest session timeout is two ticks, so the tick is short. The limits that are counted in
     /// ticks keep their usual durations, because shorter ones would cause elections on slow disks. The limit on
     /// connections leaves most of the usual 1,024 file descriptors to the application.
     private static let defaultSettings = [

@@ -42,7 +42,7 @@ public final class EnsembleClock: Clock {
     public var minimumResolution: Duration { ContinuousClock().minimumResolution }
 
     /// The time of day, in milliseconds since 1970.
-    public var timeOfDayMilliseconds: Int64 {
+    package var timeOfDayMilliseconds: Int64 {
         SystemClock.wallTime().milliseconds + state.withLock { $0.skipped.wholeMilliseconds + $0.dateShiftMilliseconds }
     }
 

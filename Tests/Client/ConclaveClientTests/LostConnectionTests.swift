@@ -144,7 +144,8 @@ import VirtualTime
         let server = try FakeServer()
         defer { server.stop() }
         let (client, _) = try await server.client(timeout: 2_000)
-        // A machine that is so busy that the client's loop runs only after the whole time-out tells the end of the session.
+        // A machine that is so busy that the client's loop runs only after the whole time-out tells the end of the
+        // session.
         let end = try await client.holdEnd()
         #expect(end == .lapsed || client.state == .expired, "\(String(describing: end))")
         #expect(!client.isHolding)
@@ -206,7 +207,7 @@ import VirtualTime
         }
     }
 
-    static func collect(_ states: SessionStates) async -> [SessionState] {
+    static func collect(_ states: some AsyncSequence<SessionState, Never>) async -> [SessionState] {
         var all: [SessionState] = []
         for await state in states { all.append(state) }
         return all

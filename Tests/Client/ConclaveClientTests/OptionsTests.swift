@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveWire
 import TestFixtures
 import TestLanes
 import Testing
@@ -10,17 +11,15 @@ import VirtualTime
 struct OptionsTests {
     typealias Options = ZooKeeperClient.Options
 
-    @Test("Every initialiser of the client options compiles, and uses the defaults for omitted arguments")
+    @Test("The client options use the documented limits for omitted arguments")
     func initialisers() {
-        let plain: () -> Options = Options.init
-        #expect("\(plain())" == "\(Options())")
         #expect(Options(sessionTimeout: .seconds(3)).sessionTimeout == .seconds(3))
         let both = Options(sessionTimeout: .seconds(3), credentials: [.digest(user: "a", password: "b")])
         #expect(both.sessionTimeout == .seconds(3) && both.credentials.count == 1)
-        let one: (Duration, [Credential]) -> Options = Options.init(sessionTimeout:credentials:)
-        #expect(one(.seconds(3), []).sessionTimeout == .seconds(3))
-        // The same defaults stand in two places.
-        #expect("\(Options(connectTimeout: .seconds(15)))" == "\(Options())")
+        #expect(Options().maximumFrameBytes == Limits.clientRequest.value)
+        #expect(Options().maximumAnswerBytes == Limits.clientAnswer.value)
+        #expect(Options().maximumUnreadEventBytes == Limits.clientUnreadEvents.value)
+        #expect(Options().maximumPendingRequests == Limits.clientRequests.value)
     }
 
     @Test("The full initialiser and the newer setters together change every client option from its default")

@@ -19,7 +19,7 @@ import VirtualTime
         peer.reply(list.xid, .children(names, .owned()), to: .getChildren2)
     }
 
-    static func create(_ client: ZooKeeperClient) async throws -> CreatedNode {
+    static func create(_ client: ZooKeeperClient) async throws -> ZooKeeperClient.CreatedNode {
         try await client.createProtected("/locks/lock-", prefix: id, mode: .ephemeralSequential)
     }
 

@@ -129,18 +129,28 @@ struct Subject<Value: Sendable>: Sendable {
     fileprivate let isHandle: Bool
     fileprivate let make: @Sendable (Stage) async throws -> Value
 
+    /// The same values, for the rows of calls that their superclass declares.
+    func inherited(from base: String) -> Subject {
+        Subject(table: table, type: base, variant: type, isHandle: isHandle, make: make)
+    }
+
     func callAsFunction(_ stage: Stage) async throws -> Value { try await make(stage) }
 
     /// Adds a row; ``Row`` explains the parameters. The call checks its own result.
+    ///
+    /// - Parameter member: the call's name, which a comma and a variant may follow.
     func row(
         _ member: String, _ conduct: Conduct, body: Conduct.Body? = nil, records record: WorkRecord? = nil,
         isNamed: Bool = false,
         given: Arrangement? = nil, blocked: Arrangement? = nil, effect: (@Sendable (Stage) async throws -> Int)? = nil,
         _ call: @escaping @Sendable (Value, Stage) async throws -> Void
     ) {
+        let words = member.split(separator: ", ").map(String.init)
+        let variants = [variant].compactMap(\.self) + words.dropFirst()
         table.add(
             Row(
-                name: type + "." + member, variant: variant, conduct: conduct, body: body, record: record,
+                name: type + "." + words[0], variant: variants.isEmpty ? nil : variants.joined(separator: ", "),
+                conduct: conduct, body: body, record: record,
                 isOnHandle: isHandle,
                 isNamed: isNamed, given: given, blocked: blocked, effect: effect
             ) { [make] stage in

@@ -28,14 +28,14 @@ struct CodableValueTests {
         _ root: String
     ) async throws {
         let (path, configuration) = (root + "/" + LiveServer.uniqueName(), configuration ?? Array(item))
-        let queue = DistributedQueue<Coded<Value>>(client, at: path + "/queue")
-        try await queue.put(Coded(value))
+        let queue = DistributedQueue<Value>(client, at: path + "/queue")
+        try await queue.put(value)
         #expect(try await queue.list().map(\.bytes) == [Array(item)])
-        #expect(try await queue.take().content == value)
+        #expect(try await queue.take() == value)
 
-        try await SharedConfiguration<Coded<Value>>(client, at: path + "/value").publish(Coded(value))
+        try await SharedConfiguration<Value>(client, at: path + "/value").publish(value)
         #expect(try await client.data(at: path + "/value").bytes == configuration)
-        #expect(try await SharedValue<Coded<Value>>(client, at: path + "/value").get()?.value.content == value)
+        #expect(try await SharedValue<Value>(client, at: path + "/value").get()?.value == value)
 
         let snapshot = try await ConfigurationSet(client, at: path + "/set").update { try $0.set("key", to: value) }
         #expect(snapshot.values["key"] == configuration)
@@ -59,20 +59,54 @@ struct CodableValueTests {
         }
     }
 
+    /// A type that cannot be `Codable`, such as a message of another module.
+    private struct Opaque: Equatable, QueueItem, ConfigurationValue {
+        let bytes: [UInt8]
+
+        init(queueBytes bytes: [UInt8]) { self.bytes = bytes }
+        init(configurationBytes bytes: [UInt8]) { self.bytes = bytes }
+        func queueBytes() -> [UInt8] { bytes }
+        func configurationBytes() -> [UInt8] { bytes }
+    }
+
+    @Test("A type with its own conversions need not be Codable")
+    func opaque() async throws {
+        try await Live.run { live in
+            let (client, value) = (try await live.connect(), Opaque(queueBytes: [0, 9]))
+            try await PriorityQueue(client, at: live.path + "/queue").put(value, priority: 1)
+            #expect(try await DistributedQueue<Opaque>(client, at: live.path + "/queue").take() == value)
+            try await SharedValue(client, at: live.path + "/value").set(value)
+            let setting = LiveConfiguration(client, at: live.path + "/value", default: Opaque(queueBytes: []))
+            try await setting.ready()
+            #expect(setting.value == value)
+        }
+    }
+
+    @Test("Data that looks like JSON is published as it is, and replaces all of the stored value")
+    func jsonInData() async throws {
+        try await Live.run { live in
+            let value = SharedConfiguration<Data>(try await live.connect(), at: live.path)
+            for text in [#"{"a": 1, "b": null}"#, #"{ "c": 2 } // new"#] {
+                try await value.publish(Data(text.utf8))
+                #expect(try await value.current()?.value == Data(text.utf8))
+            }
+        }
+    }
+
     private struct Stock: AgreementParticipant {
         let committed = Heard<Plain>()
 
-        func prepare(_ change: ProposedChange<Coded<Plain>>) {}
-        func commit(_ change: ProposedChange<Coded<Plain>>) { committed.put(change.value.content) }
-        func abort(_ change: ProposedChange<Coded<Plain>>) {}
+        func prepare(_ change: ProposedChange<Plain>) {}
+        func commit(_ change: ProposedChange<Plain>) { committed.put(change.value) }
+        func abort(_ change: ProposedChange<Plain>) {}
     }
 
     @Test("An agreement commits a change of a plain Codable type")
     func change() async throws {
         try await Live.run { live in
-            let (orders, stock) = (Agreement<Coded<Plain>>(try await live.connect(), at: live.path), Stock())
+            let (orders, stock) = (Agreement<Plain>(try await live.connect(), at: live.path), Stock())
             async let decision = orders.propose(
-                Coded(Plain(b: 1, a: "x")), id: "1", to: ["stock"], timeout: .seconds(120))
+                Plain(b: 1, a: "x"), id: "1", to: ["stock"], timeout: .seconds(120))
             try await orders.participate(as: "stock", stock) { await stock.committed.until { !$0.isEmpty } }
             #expect(try await decision == .committed && stock.committed.values == [Plain(b: 1, a: "x")])
         }
@@ -81,7 +115,7 @@ struct CodableValueTests {
     @Test("Delay queues and timetables accept Date values, and a queue clamps infinite and NaN dates")
     func dates() async throws {
         try await Live.run { live in
-            let queue = DelayQueue<Coded<Int>>(try await live.connect(), at: live.path + "/queue")
+            let queue = DelayQueue<Int>(try await live.connect(), at: live.path + "/queue")
             for seconds in [1.2345, -.infinity, .infinity, .nan] {
                 try await queue.put(1, due: Date(timeIntervalSince1970: seconds))
             }

@@ -7,37 +7,25 @@ import Testing
 @Suite("The type names that Recipes exports")
 struct ExportedNamesTests {
     static let types: [Any.Type] = [
-        ACL.self, ClientCall.self, ClientEvent.self, (any ClientInstruments).self, EventLevel.self,
-        JoinedInstruments.self, RecipeEvent.self, RecipeStep.self, CacheChange.self,
-        CacheChanges.self, CacheLimits.self, CacheStatus.self,
-        CachedNode.self,
-        Children.self, ChildrenCache.self, Command.self, CommandChannel.self, CommandOutcome.self,
-        CommandResult.self, CommandStatus.self, ConfigurationAcknowledgement.self, ConfigurationDraft.self,
-        ConfigurationOptions<String>.self, ConfigurationRevision<String>.self, ConfigurationSet.self,
-        ConfigurationSnapshot.self, LiveConfiguration<String>.self,
-        (any ConfigurationValue).self, Contender.self, Contenders.self,
-        CountBarrier.self, CountDownLatch.self, CreateMode.self, CreatedNode.self, Credential.self,
-        DelayQueue<String>.self, DistributedLock.self, DistributedQueue<String>.self,
-        DistributedSemaphore.self, DoubleBarrier.self, DoubleBarrierMember.self, EnsembleClient.self,
-        FenceGuard.self, FencingToken.self, Gate.self, Group.self, GroupChange.self, GroupMember.self,
-        HeartbeatMonitor.self, HeartbeatReport.self, HoldEnd.self, HoldLoss.self, Identity.self,
-        InvalidConfiguration.self, InvalidQueueItem.self, LeadershipTerm.self, LockGrant.self, MasterElection.self,
-        MemberHealth.self, Membership.self, MultiLock.self, NodeCache.self, NodeData.self, OperationResult.self,
-        Partitioner.self, Permissions.self, PersistentWatch.self, PickStrategy.self, PriorityQueue<String>.self,
-        ProgressBoard.self, ProgressReport.self, ProgressSummary.self, ProgressWorker.self,
-        QueueDelivery<String>.self, QueueEntry.self, (any QueueItem).self, QueueLayout.self, QueuePosition.self,
-        ReadConsistency.self, ReadOperation.self, ReadResult.self, ReadWriteLock.self, RestartPolicy.self,
-        RetryPauses.self, Role.self,
-        Sequencer.self, SequentialIDs.self, ServiceDirectory<[String: String]>.self,
-        ServiceInstance<[String: String]>.self, ServicePicker<[String: String]>.self,
-        ServiceRegistration<[String: String]>.self, Services<[String: String]>.self, SessionID.self,
-        (any SessionSource).self, SessionState.self, SessionStates.self, SessionTicket.self, ShareAssignment.self,
-        SharedConfiguration<String>.self, SharedCounter.self, SharedValue<String>.self, Singleton.self,
-        StaleToken.self, Stat.self, SubtreeCache.self, Watch.self, WatchEvent.self, WatchKind.self,
-        WorkerProgress.self, WorkerSlot.self, WorkerSlots.self, WriteOperation.self, ZooKeeperClient.self,
-        ZooKeeperError.self, Zxid.self, Agreement<String>.self, AgreementDecision.self,
-        (any AgreementParticipant).self, AgreementStatus.self, ProposedChange<String>.self, Schedule.self,
-        Timetable.self, Coded<Int>.self, Once.self,
+        ACL.self, Agreement<String>.self, AgreementDecision.self, (any AgreementParticipant).self, AgreementStatus.self,
+        CacheChange.self, CacheLimits.self, CacheStatus.self, CachedNode.self, Children.self, ChildrenCache.self,
+        ClientCall.self, ClientEvent.self, (any ClientInstruments).self, Command.self, CommandChannel.self,
+        CommandOutcome.self, ConfigurationOptions<String>.self, ConfigurationSet.self, ConfigurationSnapshot.self,
+        (any ConfigurationValue).self, Contender.self, Contenders.self, CountBarrier.self, CountDownLatch.self,
+        CreateMode.self, Credential.self, DelayQueue<String>.self, DistributedLock.self, DistributedQueue<String>.self,
+        DistributedSemaphore.self, DoubleBarrier.self, EnsembleClient.self, EventLevel.self, FenceGuard.self,
+        FencingToken.self, Gate.self, Group.self, GroupMember.self, HeartbeatMonitor.self, HoldLoss.self, Identity.self,
+        InvalidConfiguration.self, JoinedInstruments.self, LeadershipTerm.self, LiveConfiguration<String>.self,
+        LockGrant.self, MasterElection.self, MultiLock.self, NodeCache.self, NodeData.self, Once.self,
+        OperationResult.self, Partitioner.self, Permissions.self, PersistentWatch.self, PickStrategy.self,
+        PriorityQueue<String>.self, ProgressBoard.self, ProposedChange<String>.self, QueueDelivery<String>.self,
+        QueueEntry.self, (any QueueItem).self, QueueLayout.self, QueuePosition.self, ReadConsistency.self,
+        ReadOperation.self, ReadResult.self, ReadWriteLock.self, RecipeEvent.self, RecipeStep.self, RestartPolicy.self,
+        RetryPauses.self, Schedule.self, Sequencer.self, SequentialIDs.self, ServiceInstance<String>.self,
+        ServicePicker<String>.self, Services<String>.self, SessionID.self, (any SessionSource).self, SessionState.self,
+        SessionTicket.self, SharedConfiguration<String>.self, SharedCounter.self, SharedQueue<String>.self,
+        SharedValue<String>.self, Singleton.self, Stat.self, SubtreeCache.self, Timetable.self, Watch.self,
+        WatchEvent.self, WorkerSlots.self, WriteOperation.self, ZooKeeperClient.self, ZooKeeperError.self, Zxid.self,
     ]
 
     @Test("Every public type that Recipes exports can be named without ambiguity beside Foundation")
@@ -60,17 +48,11 @@ struct ExportedNamesTests {
             }
         }
         #expect(missing.isEmpty, "not in the list above")
+        #expect(names.count <= 100, "Nest a result type in its recipe.")
     }
 
-    /// Programs of earlier releases go on to compile.
-    @available(*, deprecated)
-    @Test("Deprecated type names are aliases of the new types")
-    func old() {
-        let types: [Any.Type] = [Semaphore.self, Configuration<String>.self, ConclaveClient.Operation.self]
-        #expect(
-            types.map(ObjectIdentifier.init) == [
-                ObjectIdentifier(DistributedSemaphore.self), ObjectIdentifier(SharedConfiguration<String>.self),
-                ObjectIdentifier(WriteOperation.self),
-            ])
-    }
+    private final class Upload: Operation, @unchecked Sendable {}
+
+    @Test("The name Operation means Foundation's class")
+    func operation() { #expect(!Upload().isCancelled) }
 }

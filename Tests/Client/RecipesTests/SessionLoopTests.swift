@@ -78,8 +78,8 @@ struct SessionLoopTests {
                 while true { _ = try await client.exists("/") }
             }
             #expect(count == 3)
-            await #expect(throws: InvalidQueueItem("wrong")) {
-                try await withSessions(connectedTo: LiveServer.servers) { _ in throw InvalidQueueItem("wrong") }
+            await #expect(throws: InvalidConfiguration("wrong")) {
+                try await withSessions(connectedTo: LiveServer.servers) { _ in throw InvalidConfiguration("wrong") }
             }
         }
     }

@@ -25,6 +25,18 @@ import Testing
         for file in SourceTree.pureModules.flatMap(tree.module) { #expect(file.lines(matching: impure) == []) }
     }
 
+    @Test("The engine of the recipes names no type that a recipe declares")
+    func engine() throws {
+        let sources = tree.files.filter { $0.path.hasPrefix("Recipes/") && $0.path != "Recipes/RecipeLimits.swift" }
+        let engine = "Recipes/Internal/Engine/"
+        let declaration = /^(?:public |package )?(?:final )?(?:struct|class|enum|protocol) (\w+)/
+            .anchorsMatchLineEndings()
+        let names = sources.filter { !$0.path.hasPrefix(engine) }.flatMap { $0.text.matches(of: declaration).map(\.1) }
+        try #require(names.contains("DistributedLock"))
+        let foreign = try SourcePattern(#"\b(\#(names.joined(separator: "|")))\b"#)
+        for file in sources where file.path.hasPrefix(engine) { #expect(file.lines(matching: foreign) == []) }
+    }
+
     @Test("A search reports the lines that match, and skips comments unless it is asked to include them")
     func searching() throws {
         let file = SourceTree.File(path: "a.swift", text: "let é = 1  // Task {\n\n  Task {\n")

@@ -72,7 +72,7 @@ package struct RecipeJournal: Sendable {
     struct Sighting: Sendable {
         let path: String
         let session: SessionID
-        let revision: ConfigurationRevision<[UInt8]>
+        let revision: SharedConfiguration<[UInt8]>.Revision
     }
 
     /// A change that a `SubtreeCache` reported.

@@ -12,9 +12,9 @@ struct DriverState {
 
     /// Fires when the hold window closes, meaning that the session may have expired. It is then replaced, so that later
     /// callers wait for the window to close again.
-    var holdEnd = OneShot<HoldEnd>()
+    var holdEnd = OneShot<ZooKeeperClient.HoldEnd>()
     /// Callbacks that run when `holdEnd` fires, for callers that do not want to keep a task waiting.
-    var holdObservers: [UInt64: @Sendable (HoldEnd) -> Void] = [:]
+    var holdObservers: [UInt64: @Sendable (ZooKeeperClient.HoldEnd) -> Void] = [:]
     /// Whether the servers are known to be unreachable.
     private(set) var isInOutage = false
     /// Fires when an outage begins, and is replaced when the outage ends.

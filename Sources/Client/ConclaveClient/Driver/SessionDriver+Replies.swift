@@ -28,10 +28,10 @@ extension SessionDriver {
                 + "or write the node once if its version has wrapped around to -1")
     }
 
-    func created(_ outcome: RequestOutcome, _ path: String) throws(ZooKeeperError) -> CreatedNode {
+    func created(_ outcome: RequestOutcome, _ path: String) throws(ZooKeeperError) -> ZooKeeperClient.CreatedNode {
         let reply = try body(outcome, "create", path)
         guard case .created(let created, let stat) = reply else { throw unexpected(reply, "create", path) }
-        return CreatedNode(path: chroot.visible(created), stat: stat)
+        return ZooKeeperClient.CreatedNode(path: chroot.visible(created), stat: stat)
     }
 
     func data(_ outcome: RequestOutcome, _ path: String) throws(ZooKeeperError) -> NodeData {

@@ -13,7 +13,7 @@ public struct ClientCall: Hashable, Sendable {
     /// - Parameters:
     ///   - name: describes the operation. Its first word becomes the call's ``name``.
     ///   - path: the path that the call operates on.
-    public init(_ name: String, path: String? = nil) {
+    package init(_ name: String, path: String? = nil) {
         attempted = name
         self.path = path
     }

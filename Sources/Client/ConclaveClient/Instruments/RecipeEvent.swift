@@ -31,7 +31,7 @@ public struct RecipeEvent: Hashable, Sendable {
         /// A scheduler was configured with a timetable that differs from the schedule's stored timetable.
         public static let differs = Self(rawValue: "differs")
         /// A user's closure still runs one session timeout after it was cancelled.
-        package static let overran = Self(rawValue: "overran")
+        public static let overran = Self(rawValue: "overran")
         /// The recipe's path has used nine tenths of its sequence numbers.
         package static let runningOut = Self(rawValue: "runningOut")
     }
@@ -51,7 +51,7 @@ public struct RecipeEvent: Hashable, Sendable {
     public let reason: String?
 
     /// Makes an event. Control characters in the reason are replaced.
-    public init(
+    package init(
         _ kind: Kind, of recipe: String, at path: String, after duration: Duration? = nil, token: UInt64? = nil,
         reason: String? = nil
     ) {
@@ -78,7 +78,7 @@ extension RecipeEvent: CustomStringConvertible {
     public var description: String {
         let after = duration.map { " after \($0.wholeMilliseconds) ms" } ?? ""
         let subject = "the \(recipe) at \(path)"
-        let held = recipe == "election" ? "the leadership of " + subject : subject
+        let held = label == .election ? "the leadership of " + subject : subject
         let sentence =
             switch kind {
             case .waiting: "waiting for \(held)"

@@ -30,7 +30,7 @@ public struct RecipeStep: Hashable, Sendable {
     public let path: String
 
     /// Makes a step.
-    public init(_ kind: Kind, of recipe: String, at path: String) {
+    package init(_ kind: Kind, of recipe: String, at path: String) {
         self.kind = kind
         self.recipe = recipe
         self.path = path

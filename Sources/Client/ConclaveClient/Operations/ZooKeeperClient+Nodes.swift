@@ -16,7 +16,7 @@ extension ZooKeeperClient {
     @discardableResult
     public func create(
         _ path: String, _ data: [UInt8]? = [], mode: CreateMode = .persistent, acl: [ACL] = .clientDefault
-    ) async throws(ZooKeeperError) -> CreatedNode {
+    ) async throws(ZooKeeperError) -> ZooKeeperClient.CreatedNode {
         let request = try driver.request(.create(path, data, mode: mode, acl: acl))
         return try driver.created(await driver.outcome(of: request, "create", path), path)
     }
@@ -32,24 +32,17 @@ extension ZooKeeperClient {
     }
 
     /// Returns a node's metadata, or `nil` if the node does not exist.
-    public func exists(_ path: String) async throws(ZooKeeperError) -> Stat? {
-        try await exists(path, consistency: .sequential)
-    }
-
-    /// Works like ``exists(_:)``, with the given read consistency.
-    public func exists(_ path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> Stat? {
+    public func exists(_ path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError) -> Stat?
+    {
         let full = try driver.fullPath(path, for: "exists")
         let outcome = await driver.outcome(of: .exists(path: full, watch: false), "exists", path, consistency)
         return try driver.existence(outcome, path)
     }
 
     /// Returns a node's data and metadata. Throws `noNode` or `noAuth`.
-    public func data(at path: String) async throws(ZooKeeperError) -> NodeData {
-        try await data(at: path, consistency: .sequential)
-    }
-
-    /// Works like ``data(at:)``, with the given read consistency.
-    public func data(at path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> NodeData {
+    public func data(at path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+        -> NodeData
+    {
         let full = try driver.fullPath(path, for: "getData")
         let outcome = await driver.outcome(of: .getData(path: full, watch: false), "getData", path, consistency)
         return try driver.data(outcome, path)
@@ -76,12 +69,9 @@ extension ZooKeeperClient {
     }
 
     /// Returns the sorted names of a node's children, and the node's metadata. Throws `noNode` or `noAuth`.
-    public func children(of path: String) async throws(ZooKeeperError) -> Children {
-        try await children(of: path, consistency: .sequential)
-    }
-
-    /// Works like ``children(of:)``, with the given read consistency.
-    public func children(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> Children {
+    public func children(of path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+        -> Children
+    {
         let full = try driver.fullPath(path, for: "getChildren")
         let outcome = await driver.outcome(
             of: .getChildren2(path: full, watch: false), "getChildren", path, consistency)
@@ -90,12 +80,7 @@ extension ZooKeeperClient {
 
     /// Returns a node's access control list and metadata. Password hashes are hidden unless the client has admin
     /// permission.
-    public func acl(of path: String) async throws(ZooKeeperError) -> (acl: [ACL], stat: Stat) {
-        try await acl(of: path, consistency: .sequential)
-    }
-
-    /// Works like ``acl(of:)``, with the given read consistency.
-    public func acl(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
+    public func acl(of path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError) -> (
         acl: [ACL], stat: Stat
     ) {
         let reply = try await driver.reply(

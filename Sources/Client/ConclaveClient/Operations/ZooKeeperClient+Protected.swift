@@ -19,7 +19,7 @@ extension ZooKeeperClient {
     public func createProtected(
         _ path: String, prefix: String? = nil, _ data: [UInt8]? = [], mode: CreateMode = .persistent,
         acl: [ACL] = .clientDefault
-    ) async throws(ZooKeeperError) -> CreatedNode {
+    ) async throws(ZooKeeperError) -> ZooKeeperClient.CreatedNode {
         let name = ProtectedName(path, id: prefix ?? ProtectedName.id(using: RuntimeRandom(runtime)))
         // Whether an earlier attempt, whose reply was lost, may have created the node.
         var isInDoubt = false
@@ -47,7 +47,7 @@ extension ZooKeeperClient {
     /// old server cannot commit later, because servers reject requests from a session's previous connection.
     private func findProtectedNode(
         _ name: ProtectedName, isEphemeral: Bool
-    ) async throws(ZooKeeperError) -> CreatedNode? {
+    ) async throws(ZooKeeperError) -> ZooKeeperClient.CreatedNode? {
         try await sync(name.parent)
         let names: [String]
         do {
@@ -58,7 +58,9 @@ extension ZooKeeperClient {
         for child in names where child.hasPrefix(name.prefix) {
             let path = name.child(child)
             guard let stat = try await exists(path) else { continue }
-            if !isEphemeral || stat.ephemeralOwner == sessionID { return CreatedNode(path: path, stat: stat) }
+            if !isEphemeral || stat.ephemeralOwner == sessionID {
+                return ZooKeeperClient.CreatedNode(path: path, stat: stat)
+            }
         }
         return nil
     }

@@ -10,12 +10,7 @@ extension ZooKeeperClient {
     /// repeatedly. A single read that is still too large has a `badArguments` failure as its result.
     ///
     /// - Returns: one result for each read, in the same order.
-    public func read(_ reads: [ReadOperation]) async throws(ZooKeeperError) -> [ReadResult] {
-        try await read(reads, consistency: .sequential)
-    }
-
-    /// Works like ``read(_:)``, with the given read consistency.
-    public func read(_ reads: [ReadOperation], consistency: ReadConsistency) async throws(ZooKeeperError)
+    public func read(_ reads: [ReadOperation], consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
         -> [ReadResult]
     {
         var requests: [ClientRequest] = []

@@ -34,7 +34,7 @@ package struct Pipeline {
 
     package mutating func create(
         _ path: String, _ data: [UInt8], mode: CreateMode, acl: [ACL]
-    ) -> Pending<CreatedNode> {
+    ) -> Pending<ZooKeeperClient.CreatedNode> {
         add("create", path, decode: { driver, outcome throws(ZooKeeperError) in try driver.created(outcome, path) }) {
             driver throws(ZooKeeperError) in try driver.request(.create(path, data, mode: mode, acl: acl))
         }
@@ -45,7 +45,7 @@ package struct Pipeline {
     @discardableResult
     package mutating func provide(
         _ path: String, _ data: [UInt8] = [], mode: CreateMode, acl: [ACL]
-    ) -> Pending<CreatedNode> {
+    ) -> Pending<ZooKeeperClient.CreatedNode> {
         defer { calls[calls.count - 1].isInstrumented = false }
         return create(path, data, mode: mode, acl: acl)
     }

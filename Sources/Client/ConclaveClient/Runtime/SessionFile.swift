@@ -84,7 +84,7 @@ package final class SessionFile: Sendable {
                     // A full disk must not stop the client.
                     let reason =
                         "the session is not recorded, so after a crash its locks stay until it expires: \(error)"
-                    report(RecipeEvent(.failed, of: "session file", at: path, reason: reason))
+                    report(RecipeEvent(.failed, of: .sessionFile, at: path, reason: reason))
                 }
             }
         }

@@ -12,9 +12,6 @@ import Synchronization
 /// anything that outlasts the session.
 package struct Cleaner: Sendable {
     package typealias Work = @Sendable (ZooKeeperClient) async throws(ZooKeeperError) -> Void
-
-    /// The value of ``RecipeEvent/recipe`` in the event that reports a failed repair.
-    package static let recipeName = "cleanup"
     private static let pauseAfterThrottling = Duration.milliseconds(100)
 
     let client: ZooKeeperClient
@@ -95,7 +92,7 @@ package struct Cleaner: Sendable {
             client.repairs.end(repair)
         } else if let failure, !failure.isSessionOver, failure.code != .noNode, failure.code != .badVersion {
             // In the excluded cases the node is gone, or belongs to another client by now.
-            client.report(failure, of: "node", at: failure.path ?? "/", "the node stays until the session ends")
+            client.report(failure, of: .node, at: failure.path ?? "/", "the node stays until the session ends")
         }
         client.cleanups.finished()
     }
@@ -103,7 +100,7 @@ package struct Cleaner: Sendable {
     private func report(_ repair: PendingRepairs.Repair, because reason: String) {
         // The text says "may", because the server may have executed a request whose reply never arrived.
         let text = "may have failed to \(repair.action): \(reason)"
-        client.tell(RecipeEvent(.failed, of: Self.recipeName, at: repair.path, reason: text))
+        client.tell(RecipeEvent(.failed, of: .cleanup, at: repair.path, reason: text))
     }
 }
 

@@ -8,12 +8,12 @@ extension ZooKeeperClient {
     public struct Options: Sendable {
         /// How long the servers keep the session without hearing from the client. They may grant a different value; see
         /// ``ZooKeeperClient/sessionTimeout``. The default is 10 s.
-        public var sessionTimeout: Duration = .seconds(10)
+        public var sessionTimeout: Duration
         /// How long ``ZooKeeperClient/connect(to:options:)`` looks for a server, and for how long recipes repeat a
         /// read or a heartbeat whose connection was lost. Default 15 s.
-        public var connectTimeout: Duration = .seconds(15)
+        public var connectTimeout: Duration
         /// The credentials that the client presents on every connection, before any other request.
-        public var credentials: [Credential] = []
+        public var credentials: [Credential]
         /// The TLS settings for all connections. By default, connections are not encrypted.
         public var tls: TLS?
         /// The access control list for nodes that are created without one. With the default, `nil`, only the creator
@@ -24,7 +24,7 @@ extension ZooKeeperClient {
         /// that names all of them, or `.open`.
         public var defaultACL: [ACL]?
         /// Whether to accept a server that has lost its quorum and serves only reads. The default is `false`.
-        public var allowsReadOnly = false
+        public var allowsReadOnly: Bool
         /// A safety margin: the client stops trusting its session this long before the servers could expire it. The
         /// default is a twentieth of the session timeout, at least 10 ms, plus an allowance for Apache ZooKeeper's
         /// servers.
@@ -56,7 +56,7 @@ extension ZooKeeperClient {
         ///
         /// A request that exceeds this limit or the server's limit throws `badArguments`, stating the size and the
         /// limit. Other requests on the connection are not affected.
-        public var maximumFrameBytes: Int = Limits.clientRequest.value
+        public var maximumFrameBytes: Int
         /// The maximum size of a reply. This is a separate limit because `jute.maxbuffer` restricts only requests. The
         /// default is 1 GiB.
         ///
@@ -64,19 +64,19 @@ extension ZooKeeperClient {
         /// `badArguments`, stating the size and the limit, and other requests are not affected. The value must be at
         /// least 65,536. It is raised to four times ``maximumFrameBytes`` if necessary, so that the reply to a write
         /// always fits.
-        public var maximumAnswerBytes: Int = Limits.clientAnswer.value
+        public var maximumAnswerBytes: Int
         /// The memory limit for the unread events of one ``PersistentWatch``. Each event counts as its path length plus
         /// 96 bytes. A watch that exceeds the limit ends with `throttled`. The default is 64 MiB, or about 500,000
         /// events.
-        public var maximumUnreadEventBytes: Int = Limits.clientUnreadEvents.value
+        public var maximumUnreadEventBytes: Int
         /// How long a request may wait for its reply before it fails with `requestTimeout`. The client then drops the
         /// connection, so other in-flight requests fail too. By default there is no limit, and pings detect a dead
         /// server.
         public var requestTimeout: Duration?
         /// The maximum number of pending calls. Further calls fail with `throttled`. The default is 100,000.
-        public var maximumPendingRequests: Int = Limits.clientRequests.value
-        /// The maximum number of this client's calls that may wait at one lock, read/write lock or semaphore. It must be
-        /// positive. By default there is no limit.
+        public var maximumPendingRequests: Int
+        /// The maximum number of this client's calls that may wait at one lock, read/write lock or semaphore. It must
+        /// be positive. By default there is no limit.
         ///
         /// A further call throws `throttled` at once. It sends nothing, so its outcome is known. The accepted calls
         /// keep their order. Set this for a lock that can get more calls than it can serve within their timeouts,
@@ -108,17 +108,9 @@ extension ZooKeeperClient {
         /// ``ClientInstruments/silent`` turns that output off.
         public var instruments: (any ClientInstruments)?
 
-        /// Creates options with the default values.
-        public init() {}
-
-        /// Creates options with the given session timeout and credentials, and defaults for everything else.
-        public init(sessionTimeout: Duration, credentials: [Credential] = []) {
-            self.sessionTimeout = sessionTimeout
-            self.credentials = credentials
-        }
-
-        /// Creates options without TLS or a ``sessionFile``. Each parameter sets the property of the same name.
+        /// Creates options. Each parameter sets the property of the same name.
         public init(
+            tls: TLS? = nil,
             sessionTimeout: Duration = .seconds(10),
             connectTimeout: Duration = .seconds(15),
             credentials: [Credential] = [],
@@ -146,31 +138,6 @@ extension ZooKeeperClient {
             self.maximumPendingRequests = maximumPendingRequests
             self.resume = resume
             self.instruments = instruments
-        }
-
-        /// Creates options with TLS settings. Each parameter sets the property of the same name.
-        public init(
-            tls: TLS?,
-            sessionTimeout: Duration = .seconds(10),
-            connectTimeout: Duration = .seconds(15),
-            credentials: [Credential] = [],
-            defaultACL: [ACL]? = nil,
-            allowsReadOnly: Bool = false,
-            holdMargin: Duration? = nil,
-            maximumFrameBytes: Int = 1_048_575,
-            maximumAnswerBytes: Int = 1 << 30,
-            maximumUnreadEventBytes: Int = 64 << 20,
-            requestTimeout: Duration? = nil,
-            maximumPendingRequests: Int = 100_000,
-            resume: SessionTicket? = nil,
-            instruments: (any ClientInstruments)? = nil
-        ) {
-            self.init(
-                sessionTimeout: sessionTimeout, connectTimeout: connectTimeout, credentials: credentials,
-                defaultACL: defaultACL, allowsReadOnly: allowsReadOnly, holdMargin: holdMargin,
-                maximumFrameBytes: maximumFrameBytes, maximumAnswerBytes: maximumAnswerBytes,
-                maximumUnreadEventBytes: maximumUnreadEventBytes, requestTimeout: requestTimeout,
-                maximumPendingRequests: maximumPendingRequests, resume: resume, instruments: instruments)
             self.tls = tls
         }
 

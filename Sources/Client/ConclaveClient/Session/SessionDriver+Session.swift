@@ -84,7 +84,7 @@ extension SessionDriver {
 
     // MARK: The hold window
 
-    func holdEnd() async throws(CancellationError) -> HoldEnd {
+    func holdEnd() async throws(CancellationError) -> ZooKeeperClient.HoldEnd {
         let (known, coming) = state.withLock { (presentEnd(of: $0), $0.holdEnd) }
         if let known { return known }
         return try await coming.wait()
@@ -94,7 +94,7 @@ extension SessionDriver {
     /// is already the case, the callback runs immediately.
     ///
     /// - Returns: the id to pass to ``forgetHoldObserver(_:)``.
-    package func observeHoldEnd(_ observer: @escaping @Sendable (HoldEnd) -> Void) -> UInt64 {
+    package func observeHoldEnd(_ observer: @escaping @Sendable (ZooKeeperClient.HoldEnd) -> Void) -> UInt64 {
         let (known, number) = state.withLock { state in
             state.nextObserver += 1
             let known = presentEnd(of: state)
@@ -110,12 +110,12 @@ extension SessionDriver {
         _ = state.withLock { $0.holdObservers.removeValue(forKey: number) }
     }
 
-    private func presentEnd(of state: DriverState) -> HoldEnd? {
+    private func presentEnd(of state: DriverState) -> ZooKeeperClient.HoldEnd? {
         if let end = state.machine.end { return .sessionOver(ZooKeeperError(end.code, message: "hold: \(end.reason)")) }
         return state.machine.validUntil <= runtime.sessionNow ? .lapsed : nil
     }
 
-    func endHolds(_ end: HoldEnd) {
+    func endHolds(_ end: ZooKeeperClient.HoldEnd) {
         let (waiting, observers) = state.withLock { state in
             (exchange(&state.holdEnd, with: OneShot()), exchange(&state.holdObservers, with: [:]))
         }

@@ -29,7 +29,7 @@ extension SessionSource {
         }
         let next = session
         guard next !== lost else { throw error }
-        if let path = error.path { lost.report(error, of: "recipe", at: path, "it continues in a new session") }
+        if let path = error.path { lost.report(error, of: .unnamed, at: path, "it continues in a new session") }
         return next
     }
 

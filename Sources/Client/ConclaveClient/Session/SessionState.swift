@@ -52,39 +52,19 @@ public enum SessionState: Hashable, Sendable {
     }
 }
 
-/// The reason why the client can no longer rely on its session; see ``ZooKeeperClient/holdEnd()``.
-public enum HoldEnd: Sendable, Equatable {
-    /// No reply has arrived for so long that the session may have expired. The session may still recover.
-    case lapsed
-    /// The session is over.
-    case sessionOver(ZooKeeperError)
+extension ZooKeeperClient {
+    /// The reason why the client can no longer rely on its session; see ``ZooKeeperClient/holdEnd()``.
+    public enum HoldEnd: Sendable, Equatable {
+        /// No reply has arrived for so long that the session may have expired. The session may still recover.
+        case lapsed
+        /// The session is over.
+        case sessionOver(ZooKeeperError)
+    }
 }
 
-/// An asynchronous sequence of a session's states. It starts with the current state and ends after the final state.
-///
-/// Any number of tasks may iterate, and each sees every change. A reader that falls more than 64 changes behind loses
-/// the oldest changes.
-public struct SessionStates: AsyncSequence, Sendable {
-    /// The sequence delivers session states.
-    public typealias Element = SessionState
-    /// The sequence never throws.
-    public typealias Failure = Never
-
+/// The sequence behind ``ZooKeeperClient/states``. Each iterator observes the session from its own creation on.
+struct SessionStates: AsyncSequence, Sendable {
     let driver: SessionDriver
 
-    /// Starts observing the session's state.
-    public func makeAsyncIterator() -> Iterator { Iterator(base: driver.observeStates().makeAsyncIterator()) }
-
-    /// An iterator over the states of a session.
-    public struct Iterator: AsyncIteratorProtocol {
-        var base: AsyncStream<SessionState>.Iterator
-
-        /// The next state; `nil` after the last one and when the task is cancelled.
-        public mutating func next() async -> SessionState? { await base.next(isolation: #isolation) }
-
-        /// The next state; `nil` after the last one and when the task is cancelled.
-        public mutating func next(isolation actor: isolated (any Actor)?) async throws(Never) -> SessionState? {
-            await base.next(isolation: actor)
-        }
-    }
+    func makeAsyncIterator() -> AsyncStream<SessionState>.Iterator { driver.observeStates().makeAsyncIterator() }
 }

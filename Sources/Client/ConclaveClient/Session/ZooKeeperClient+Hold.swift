@@ -34,6 +34,7 @@ extension ZooKeeperClient {
     /// Waits until the hold window has closed or the session has ended. Returns immediately if that is already the
     /// case.
     ///
-    /// Any number of tasks may wait. The window may open again after ``HoldEnd/lapsed``, when a server answers.
-    public func holdEnd() async throws(CancellationError) -> HoldEnd { try await driver.holdEnd() }
+    /// Any number of tasks may wait. The window may open again after
+    /// ``ZooKeeperClient/ZooKeeperClient.HoldEnd/lapsed``, when a server answers.
+    public func holdEnd() async throws(CancellationError) -> ZooKeeperClient.HoldEnd { try await driver.holdEnd() }
 }

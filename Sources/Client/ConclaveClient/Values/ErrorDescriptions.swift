@@ -1,4 +1,3 @@
-// `ConclaveCore` may not import Foundation, and this is the lowest module that every user of a client links.
 public import ConclaveCore
 
 #if canImport(FoundationEssentials)
@@ -7,8 +6,8 @@ public import FoundationEssentials
 public import Foundation
 #endif
 
-// Foundation finds this conformance only at run time. It shares a file with code that the client calls, because a linker
-// leaves out those files of a static library that nothing refers to.
+// Foundation finds this conformance only at run time. It shares a file with code that the client calls, because a
+// linker leaves out those files of a static library that nothing refers to.
 extension ZooKeeperError: LocalizedError {
     /// The same text as `description`, which Foundation then uses for `localizedDescription`. It is not translated.
     public var errorDescription: String? { description }

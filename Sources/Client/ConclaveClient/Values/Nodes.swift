@@ -1,20 +1,22 @@
 public import ConclaveCore
 
-/// The result of creating a node.
-public struct CreatedNode: Hashable, Sendable {
-    /// The node's path, including the sequence number if the node is sequential.
-    public let path: String
-    /// The node's metadata. Its `czxid` identifies the transaction that created the node.
-    public let stat: Stat
+extension ZooKeeperClient {
+    /// The result of creating a node.
+    public struct CreatedNode: Hashable, Sendable {
+        /// The node's path, including the sequence number if the node is sequential.
+        public let path: String
+        /// The node's metadata. Its `czxid` identifies the transaction that created the node.
+        public let stat: Stat
 
-    /// Creates a result from a node's path and metadata.
-    public init(path: String, stat: Stat) {
-        self.path = path
-        self.stat = stat
+        /// Creates a result from a node's path and metadata.
+        package init(path: String, stat: Stat) {
+            self.path = path
+            self.stat = stat
+        }
+
+        /// The last component of the path.
+        public var name: Substring { path[(path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex)...] }
     }
-
-    /// The last component of the path.
-    public var name: Substring { path[(path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex)...] }
 }
 
 /// A node's data and metadata, read atomically.
@@ -25,7 +27,7 @@ public struct NodeData: Hashable, Sendable {
     public let stat: Stat
 
     /// Creates a result from a node's data and metadata.
-    public init(data: [UInt8]?, stat: Stat) {
+    package init(data: [UInt8]?, stat: Stat) {
         self.data = data
         self.stat = stat
     }
@@ -42,7 +44,7 @@ public struct Children: Hashable, Sendable {
     public let stat: Stat
 
     /// Creates a result from child names and the parent's metadata.
-    public init(names: [String], stat: Stat) {
+    package init(names: [String], stat: Stat) {
         self.names = names
         self.stat = stat
     }

@@ -14,7 +14,7 @@ public enum WriteOperation: Hashable, Sendable {
     case check(String, version: Int32? = nil)
 
     /// The path of the node that the operation applies to.
-    public var path: String {
+    package var path: String {
         switch self {
         case .create(let path, _, _, _), .delete(let path, _), .setData(let path, _, _), .check(let path, _): path
         }
@@ -55,7 +55,7 @@ public enum ReadOperation: Hashable, Sendable {
     case children(String)
 
     /// The path of the node to read.
-    public var path: String {
+    package var path: String {
         switch self {
         case .data(let path), .children(let path): path
         }
@@ -72,12 +72,14 @@ public enum ReadResult: Equatable, Sendable {
     case failed(ZooKeeperError)
 }
 
-/// Which watches ``ZooKeeperClient/removeWatches(at:kind:)`` removes.
-public enum WatchKind: Hashable, Sendable {
-    /// The watches on a node's data and existence.
-    case data
-    /// The watches on a node's children.
-    case children
-    /// All watches, including persistent watches.
-    case any
+extension Watch {
+    /// Which watches ``ZooKeeperClient/removeWatches(at:kind:)`` removes.
+    public enum Kind: Hashable, Sendable {
+        /// The watches on a node's data and existence.
+        case data
+        /// The watches on a node's children.
+        case children
+        /// All watches, including persistent watches.
+        case any
+    }
 }

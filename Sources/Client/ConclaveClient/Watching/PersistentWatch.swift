@@ -11,11 +11,6 @@ import ConclaveSession
 /// Releasing this object removes the watch from the server. Several tasks may read concurrently, and each event goes to
 /// only one of them.
 public final class PersistentWatch: AsyncSequence, Sendable {
-    /// The sequence delivers watch events.
-    public typealias Element = WatchEvent
-    /// The type of error that ends the sequence.
-    public typealias Failure = ZooKeeperError
-
     /// The path that is watched.
     public let path: String
     private let driver: SessionDriver
@@ -33,18 +28,14 @@ public final class PersistentWatch: AsyncSequence, Sendable {
         if events.isOpen { driver.drop(id) }
     }
 
-    /// Returns an iterator, which first delivers any events that are already buffered.
-    public func makeAsyncIterator() -> Iterator { Iterator(watch: self) }
+    /// Returns an iterator, which first delivers any events that are already buffered. The watch stays active for as
+    /// long as the iterator exists.
+    public func makeAsyncIterator() -> some AsyncIteratorProtocol<WatchEvent, ZooKeeperError> { Iterator(watch: self) }
 
-    /// An iterator over the events. The watch stays active for as long as the iterator exists.
-    public struct Iterator: AsyncIteratorProtocol {
+    private struct Iterator: AsyncIteratorProtocol {
         let watch: PersistentWatch
 
-        /// The next event; `nil` when the task is cancelled.
-        public mutating func next() async throws(ZooKeeperError) -> WatchEvent? { try await watch.next() }
-
-        /// The next event; `nil` when the task is cancelled.
-        public mutating func next(isolation actor: isolated (any Actor)?) async throws(ZooKeeperError) -> WatchEvent? {
+        func next(isolation actor: isolated (any Actor)?) async throws(ZooKeeperError) -> WatchEvent? {
             try await watch.next()
         }
     }

@@ -7,12 +7,7 @@ extension ZooKeeperClient {
     /// setting the watch are atomic, so no change is missed.
     ///
     /// If the node does not exist, this throws `noNode` and sets no watch; see ``watchExists(_:)``.
-    public func watchData(at path: String) async throws(ZooKeeperError) -> (node: NodeData, change: Watch) {
-        try await watchData(at: path, consistency: .sequential)
-    }
-
-    /// Works like ``watchData(at:)``, with the given read consistency.
-    public func watchData(at path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
+    public func watchData(at path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError) -> (
         node: NodeData, change: Watch
     ) {
         let full = try driver.fullPath(path, for: "getData")
@@ -23,14 +18,11 @@ extension ZooKeeperClient {
 
     /// Returns a node's metadata, or `nil` if it does not exist, and a watch that fires when the node is created,
     /// changed or deleted.
-    public func watchExists(_ path: String) async throws(ZooKeeperError) -> (stat: Stat?, change: Watch) {
-        try await watchExists(path, consistency: .sequential)
-    }
-
-    /// Works like ``watchExists(_:)``, with the given read consistency.
-    public func watchExists(_ path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
-        stat: Stat?, change: Watch
-    ) {
+    public func watchExists(_ path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+        -> (
+            stat: Stat?, change: Watch
+        )
+    {
         let full = try driver.fullPath(path, for: "exists")
         let (outcome, change) = await driver.outcome(
             of: .exists(path: full, watch: true), "exists", path, arming: .existence, at: full, consistency)
@@ -39,14 +31,11 @@ extension ZooKeeperClient {
 
     /// Returns a node's children, and a watch that fires when a child is created or deleted, or the node itself is
     /// deleted.
-    public func watchChildren(of path: String) async throws(ZooKeeperError) -> (children: Children, change: Watch) {
-        try await watchChildren(of: path, consistency: .sequential)
-    }
-
-    /// Works like ``watchChildren(of:)``, with the given read consistency.
-    public func watchChildren(of path: String, consistency: ReadConsistency) async throws(ZooKeeperError) -> (
-        children: Children, change: Watch
-    ) {
+    public func watchChildren(of path: String, consistency: ReadConsistency = .sequential) async throws(ZooKeeperError)
+        -> (
+            children: Children, change: Watch
+        )
+    {
         let full = try driver.fullPath(path, for: "getChildren")
         let (outcome, change) = await driver.outcome(
             of: .getChildren2(path: full, watch: true), "getChildren", path, arming: .children, at: full, consistency)
@@ -73,7 +62,7 @@ extension ZooKeeperClient {
     /// Removes this client's watches on a path. Waiting on a removed watch throws `noWatcher`.
     ///
     /// - Throws: `noWatcher` if the server had no such watch.
-    public func removeWatches(at path: String, kind: WatchKind) async throws(ZooKeeperError) {
+    public func removeWatches(at path: String, kind: Watch.Kind) async throws(ZooKeeperError) {
         let full = try driver.fullPath(path, for: "removeWatches")
         let removal: WatchRemoval =
             switch kind {

@@ -55,7 +55,7 @@ struct CoordinatedWork {
         guard [.granted, .released, .lost].contains(event.kind), !ended.contains(replica) else { return }
         let holder = Activity(replica: replica, step: RecipeStep(.hold, of: event.recipe, at: event.path))
         if event.kind == .granted {
-            if event.recipe == "election" { lastTerms[event.path] = event.token }
+            if event.label == .election { lastTerms[event.path] = event.token }
             deposed.removeAll { $0.step == holder.step }
             return grants.append((event.token, holder))
         }
@@ -78,15 +78,15 @@ struct CoordinatedWork {
 
     /// Notes a pause point, and returns the recipe that it belongs to.
     ///
-    /// That is the closure in which its task began, while that closure runs, or else a grant that its replica has acquired
-    /// without a closure. A replica keeps a worker number, or the duty for a schedule or an agreement, beside all its
-    /// work, so those do not count.
+    /// That is the closure in which its task began, while that closure runs, or else a grant that its replica has
+    /// acquired without a closure. A replica keeps a worker number, or the duty for a schedule or an agreement, beside
+    /// all its work, so those do not count.
     mutating func reached(in closure: RecipeStep?, by replica: Int) -> RecipeStep? {
         let step =
             closure.flatMap { running[Activity(replica: replica, step: $0)] == nil ? nil : $0 }
             ?? grants.lazy.map(\.holder).last {
                 $0.replica == replica && !entered.contains($0.step.path)
-                    && !["worker number", "schedule", "agreement"].contains($0.step.recipe)
+                    && ![.workerNumber, .schedule, .agreement].contains($0.step.label)
             }?.step
         if let step { worked.insert(step.path) }
         return step
@@ -104,13 +104,13 @@ struct CoordinatedWork {
     /// that itself waits for another recipe is none of these.
     private func isStandingBy(_ wait: RecipeStep) -> Bool {
         grants.contains { $0.holder.step.path == wait.path }
-            && (wait.recipe == "election" || !finished.contains(wait.path) || !worked.contains(wait.path))
+            && (wait.label == .election || !finished.contains(wait.path) || !worked.contains(wait.path))
             && !waits.values.contains { $0.outer?.path == wait.path }
     }
 
     /// The paths of the running schedules that have not run a job.
     var idleSchedules: [String] {
-        let schedulers = grants.map(\.holder.step).filter { $0.recipe == "schedule" }
+        let schedulers = grants.map(\.holder.step).filter { $0.label == .schedule }
         return Set(schedulers.map { String($0.path.prefix(upTo: $0.path.lastIndex(of: "/") ?? $0.path.endIndex)) })
             .subtracting(entered).sorted()
     }

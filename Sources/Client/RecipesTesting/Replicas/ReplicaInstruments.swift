@@ -14,7 +14,7 @@ struct ReplicaInstruments: ClientInstruments {
             return points.withWork { $0.waitEnded(wait) }
         }
         // A whole service runs inside the closure of its worker number.
-        guard step.recipe != "worker number" else {
+        guard step.label != .workerNumber else {
             _ = await body()
             return
         }

@@ -30,18 +30,18 @@ public struct ServerConfiguration: Sendable {
     // MARK: Time
 
     /// The unit of other timeouts, in milliseconds, at least 1. Key `tickTime`, 3000.
-    package var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
+    public var tickTimeMilliseconds = Int(defaults.tickMilliseconds)
     /// The shortest session timeout a client gets, in milliseconds; `nil` for 2 ticks. Key `minSessionTimeout`.
-    package var minimumSessionTimeoutMilliseconds: Int?
+    public var minimumSessionTimeoutMilliseconds: Int?
     /// The longest session timeout a client gets, in milliseconds; `nil` for 20 ticks. Key `maxSessionTimeout`.
-    package var maximumSessionTimeoutMilliseconds: Int?
+    public var maximumSessionTimeoutMilliseconds: Int?
     /// How long a connection may stay without a session, in milliseconds. Key `nio.sessionlessCnxnTimeout`, 10,000.
     package var sessionlessTimeoutMilliseconds = Int(defaults.sessionlessTimeoutMilliseconds)
 
     // MARK: Limits
 
     /// The limit on connections from one address; 0 for no limit. Key `maxClientCnxns`, 60.
-    package var maximumConnectionsPerAddress = 60
+    public var maximumConnectionsPerAddress = 60
     /// The limit on all connections; 0 for as many as there are file descriptors. Key `maxCnxns`, 0.
     package var maximumConnections = 0
     /// The limit on all sessions, including disconnected ones. Key `conclave.maxSessions`, 4,000,000.

@@ -21,7 +21,7 @@ struct ConfigurationChapter: Sendable {
 
         var seen: [Seen] { all.withLock(\.self) }
 
-        func note(_ revision: ConfigurationRevision<Limits>, by number: Int) {
+        func note(_ revision: SharedConfiguration<Limits>.Revision, by number: Int) {
             all.withLock { all in
                 all[number].rates.append(revision.value.requestsPerSecond)
                 all[number].skipped += revision.skipped

@@ -9,7 +9,7 @@ struct FenceChapter: Sendable {
         private var fence = FenceGuard()
         private(set) var entries: [String] = []
 
-        func write(_ entry: String, token: FencingToken) throws(StaleToken) {
+        func write(_ entry: String, token: FencingToken) throws(FenceGuard.StaleToken) {
             try fence.admit(token)
             entries.append(entry)
         }

@@ -239,7 +239,7 @@ extension ShellSession {
 
     func removeWatches(_ arguments: ShellArguments) async throws {
         let path = try path(arguments)
-        let kind: WatchKind = arguments.has("c") ? .children : arguments.has("d") ? .data : .any
+        let kind: Watch.Kind = arguments.has("c") ? .children : arguments.has("d") ? .data : .any
         try await connected().removeWatches(at: path, kind: kind)
     }
 }

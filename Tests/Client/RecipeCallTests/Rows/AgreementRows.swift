@@ -45,13 +45,14 @@ func addAgreements(to table: Table) {
         try await [.preparing, .committed].contains(agreement(s).status(of: "change-0")?.phase)
     }
     agreement.row(
-        "participate(as:_:concurrency:retries:until:)", .wait, body: .runsAgain, records: voted,
+        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain, records: voted,
         given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }, blocked: absent
     ) { agreement, s in
         try await s.untilWorked { work in try await agreement.participate(as: s.name, Party(asked: work)) }
     }
     agreement.row(
-        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain, records: voted,
+        "participate(as:_:identity:timeLimit:concurrency:retries:until:), with a time limit", .wait, body: .runsAgain,
+        records: voted,
         given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }, blocked: absent
     ) { agreement, s in
         try await s.untilWorked { work in
@@ -60,7 +61,7 @@ func addAgreements(to table: Table) {
     }
     let committing = table.recipe("Agreement", "in its commit step") { try await agreement($0) }
     committing.row(
-        "participate(as:_:concurrency:retries:until:)", .wait, body: .runsAgain,
+        "participate(as:_:identity:timeLimit:concurrency:retries:until:)", .wait, body: .runsAgain,
         records: .shown { try await agreement($0).unfinished().isEmpty },
         given: { try await propose($0, "change-\($0.state.withLock(\.round))", $0.name) }
     ) { agreement, s in

@@ -45,7 +45,7 @@ func addBarriers(to table: Table) {
     double.row("members()", .read, given: entered) { double, _ in try await check(double.members() == 1) }
     double.row("reset()", .write) { double, _ in try await double.reset() }
 
-    let member = table.handle("DoubleBarrierMember") { s in
+    let member = table.handle("DoubleBarrier.Member") { s in
         guard s.isBlocked else { return try await double(s).enter() }
         async let other: Void = entered(s.peer)
         let member = try await double(s).enter()

@@ -10,7 +10,8 @@ func addElections(to table: Table) {
             election, s in
             try await election.whileLeader(timeout: s.timeout) { _ in try await s.work() }
         }
-        election.row("run(_:)", .wait, body: .runsAgain, records: .nothing, blocked: led) { election, s in
+        election.row("run(until:_:), without an end", .wait, body: .runsAgain, records: .nothing, blocked: led) {
+            election, s in
             try await election.run { _ in
                 try await s.work()
                 return .stop
@@ -41,8 +42,10 @@ func addElections(to table: Table) {
 
     let singleton = table.recipe("Singleton") { Singleton($0.client, at: $0.path) }
     let served = rival { s in try await singleton(s).run { _ in try await s.work() } }
-    singleton.row("run(_:)", .wait, body: .runsAgain, records: .nothing, blocked: served) { singleton, s in
+    singleton.row("run(until:_:), without an end", .wait, body: .runsAgain, records: .nothing, blocked: served) {
+        singleton, s in
         try await singleton.run { _ in try await s.work() }
+        try Task.checkCancellation()
     }
     singleton.row("run(until:_:)", .wait, body: .runsAgain, records: .nothing, blocked: served) { singleton, s in
         try await s.gracefully { end, work in try await singleton.run(until: end) { _ in try await work() } }

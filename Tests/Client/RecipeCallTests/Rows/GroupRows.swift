@@ -24,7 +24,7 @@ func addGroups(to table: Table) {
         try await follow(group.changes) { !$0.members.isEmpty }
     }
 
-    let membership = table.handle("Membership") { try await group($0).join(as: $0.name) }
+    let membership = table.handle("Group.Membership") { try await group($0).join(as: $0.name) }
     membership.row("update(_:)", .write, given: listed) { membership, _ in try await membership.update([1]) }
     membership.row("beat()", .write, given: listed) { membership, _ in try await membership.beat() }
     membership.row("leave()", .immediate) { membership, _ in await membership.leave() }
@@ -65,6 +65,6 @@ func addGroups(to table: Table) {
         try await follow(board.summaries) { $0.count(.finished) == 1 }
     }
 
-    let worker = table.handle("ProgressWorker") { try await board($0).start("worker") }
+    let worker = table.handle("ProgressBoard.Worker") { try await board($0).start("worker") }
     worker.row("end(_:text:)", .immediate, effect: finished) { worker, _ in await worker.end() }
 }

@@ -16,7 +16,7 @@ func addHandles(to table: Table) {
         try await check($0.revocationRequested() == $1.isCalm)
     }
 
-    let slot = table.handle("WorkerSlot") { try await WorkerSlots($0.client, at: $0.path, count: 1).acquire() }
+    let slot = table.handle("WorkerSlots.Slot") { try await WorkerSlots($0.client, at: $0.path, count: 1).acquire() }
     slot.row("guarded(_:)", .guardedWrite) { try await $0.guarded([.create($1.path + "-proof", [])]) }
     slot.row("release()", .immediate) { slot, _ in await slot.release() }
     slot.row("lost()", .wait) {

@@ -1,5 +1,4 @@
 import Recipes
-import TestLanes
 
 private let ignore: @Sendable (QueuePosition) -> Void = { _ in }
 
@@ -16,9 +15,6 @@ func addLocks(to table: Table) {
         }
         lock.row("acquire(timeout:onPosition:)", .wait, blocked: held) {
             try await $0.acquire(timeout: $1.timeout).release()
-        }
-        lock.row("acquire(until:)", .wait, blocked: held) {
-            try await $0.acquire(until: TestClock.now + $1.timeout).release()
         }
         lock.row("tryAcquire()", .attempt) { lock, _ in try await required(lock.tryAcquire()).release() }
         lock.row("contenders(limit:)", .read, given: held) { lock, _ in try await check(lock.contenders().count == 1) }
@@ -38,22 +34,24 @@ func addLocks(to table: Table) {
     sequencer.row("isValid(using:)", .read) { try await check($0.sequencer.isValid(using: $1.client)) }
 
     let multi = table.recipe("MultiLock") { MultiLock($0.client, at: [$0.path + "-too", $0.path]) }
-    multi.row("withLock(timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: held) { multi, s in
+    multi.row("withLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: held) {
+        multi, s in
         try await multi.withLock(timeout: s.timeout) { _ in try await s.work() }
     }
     multi.row("tryWithLock(_:)", .attempt, body: .losesHold, records: .nothing) { multi, s in
         try await required(multi.tryWithLock { _ in try await s.work() })
     }
-    multi.row("acquire(timeout:)", .wait, blocked: held) { try await $0.acquire(timeout: $1.timeout).release() }
-    multi.row("withLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: held) {
+    multi.row("acquire(timeout:onPosition:)", .wait, blocked: held) {
+        try await $0.acquire(timeout: $1.timeout).release()
+    }
+    multi.row(
+        "withLock(timeout:onPosition:_:), with positions", .wait, body: .losesHold, records: .nothing, blocked: held
+    ) {
         multi, s in
         try await multi.withLock(timeout: s.timeout, onPosition: ignore) { _ in try await s.work() }
     }
-    multi.row("acquire(timeout:onPosition:)", .wait, blocked: held) {
+    multi.row("acquire(timeout:onPosition:), with positions", .wait, blocked: held) {
         try await $0.acquire(timeout: $1.timeout, onPosition: ignore).release()
-    }
-    multi.row("acquire(until:)", .wait, blocked: held) {
-        try await $0.acquire(until: TestClock.now + $1.timeout).release()
     }
     multi.row("tryAcquire()", .attempt) { multi, _ in try await required(multi.tryAcquire()).release() }
 
@@ -65,61 +63,63 @@ private func addReadWriteLocks(to table: Table) {
     let lock = table.recipe("ReadWriteLock") { ReadWriteLock($0.client, at: $0.path) }
     let written = rival { s in try await lock(s).withWriteLock { _ in try await s.work() } }
     let read = rival { s in try await lock(s).withReadLock { _ in try await s.work() } }
-    lock.row("withReadLock(timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: written) { lock, s in
+    lock.row("withReadLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: written) {
+        lock, s in
         try await lock.withReadLock(timeout: s.timeout) { _ in try await s.work() }
     }
-    lock.row("withWriteLock(timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: read) { lock, s in
+    lock.row("withWriteLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: read) {
+        lock, s in
         try await lock.withWriteLock(timeout: s.timeout) { _ in try await s.work() }
     }
-    lock.row("withUpgradableReadLock(timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: written) {
+    lock.row(
+        "withUpgradableReadLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: written
+    ) {
         lock, s in
         try await lock.withUpgradableReadLock(timeout: s.timeout) { _ in try await s.work() }
     }
-    lock.row("acquireRead(timeout:)", .wait, blocked: written) {
+    lock.row("acquireRead(timeout:onPosition:)", .wait, blocked: written) {
         try await $0.acquireRead(timeout: $1.timeout).release()
     }
-    lock.row("acquireWrite(timeout:)", .wait, blocked: read) {
+    lock.row("acquireWrite(timeout:onPosition:)", .wait, blocked: read) {
         try await $0.acquireWrite(timeout: $1.timeout).release()
     }
-    lock.row("acquireUpgradableRead(timeout:)", .wait, blocked: written) {
+    lock.row("acquireUpgradableRead(timeout:onPosition:)", .wait, blocked: written) {
         try await $0.acquireUpgradableRead(timeout: $1.timeout).release()
     }
-    lock.row("withReadLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: written) {
+    lock.row(
+        "withReadLock(timeout:onPosition:_:), with positions", .wait, body: .losesHold, records: .nothing,
+        blocked: written
+    ) {
         lock, s in
         try await lock.withReadLock(timeout: s.timeout, onPosition: ignore) { _ in try await s.work() }
     }
-    lock.row("acquireRead(timeout:onPosition:)", .wait, blocked: written) {
+    lock.row("acquireRead(timeout:onPosition:), with positions", .wait, blocked: written) {
         try await $0.acquireRead(timeout: $1.timeout, onPosition: ignore).release()
-    }
-    lock.row("acquireRead(until:)", .wait, blocked: written) {
-        try await $0.acquireRead(until: TestClock.now + $1.timeout).release()
     }
     lock.row("tryWithReadLock(_:)", .attempt, body: .losesHold, records: .nothing) { lock, s in
         try await required(lock.tryWithReadLock { _ in try await s.work() })
     }
-    lock.row("withWriteLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: read) {
+    lock.row(
+        "withWriteLock(timeout:onPosition:_:), with positions", .wait, body: .losesHold, records: .nothing,
+        blocked: read
+    ) {
         lock, s in
         try await lock.withWriteLock(timeout: s.timeout, onPosition: ignore) { _ in try await s.work() }
     }
-    lock.row("acquireWrite(timeout:onPosition:)", .wait, blocked: read) {
+    lock.row("acquireWrite(timeout:onPosition:), with positions", .wait, blocked: read) {
         try await $0.acquireWrite(timeout: $1.timeout, onPosition: ignore).release()
-    }
-    lock.row("acquireWrite(until:)", .wait, blocked: read) {
-        try await $0.acquireWrite(until: TestClock.now + $1.timeout).release()
     }
     lock.row("tryWithWriteLock(_:)", .attempt, body: .losesHold, records: .nothing) { lock, s in
         try await required(lock.tryWithWriteLock { _ in try await s.work() })
     }
     lock.row(
-        "withUpgradableReadLock(timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: written
+        "withUpgradableReadLock(timeout:onPosition:_:), with positions", .wait, body: .losesHold, records: .nothing,
+        blocked: written
     ) { lock, s in
         try await lock.withUpgradableReadLock(timeout: s.timeout, onPosition: ignore) { _ in try await s.work() }
     }
-    lock.row("acquireUpgradableRead(timeout:onPosition:)", .wait, blocked: written) {
+    lock.row("acquireUpgradableRead(timeout:onPosition:), with positions", .wait, blocked: written) {
         try await $0.acquireUpgradableRead(timeout: $1.timeout, onPosition: ignore).release()
-    }
-    lock.row("acquireUpgradableRead(until:)", .wait, blocked: written) {
-        try await $0.acquireUpgradableRead(until: TestClock.now + $1.timeout).release()
     }
     lock.row("tryAcquireRead()", .attempt) { lock, _ in try await required(lock.tryAcquireRead()).release() }
     lock.row("tryAcquireWrite()", .attempt) { lock, _ in try await required(lock.tryAcquireWrite()).release() }
@@ -144,27 +144,27 @@ private func addSemaphores(to table: Table) {
         DistributedSemaphore($0.client, at: $0.path, limitAt: $0.path + "-limit", initially: 1)
     }
     let leased = rival { s in try await semaphore(s).withLease { _ in try await s.work() } }
-    semaphore.row("withLease(permits:timeout:_:)", .wait, body: .losesHold, records: .nothing, blocked: leased) {
+    semaphore.row(
+        "withLease(permits:timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: leased
+    ) {
         semaphore, s in
         try await semaphore.withLease(timeout: s.timeout) { _ in try await s.work() }
     }
     semaphore.row("tryWithLease(permits:_:)", .attempt, body: .losesHold, records: .nothing) { semaphore, s in
         try await required(semaphore.tryWithLease { _ in try await s.work() })
     }
-    semaphore.row("acquire(permits:timeout:)", .wait, blocked: leased) {
+    semaphore.row("acquire(permits:timeout:onPosition:)", .wait, blocked: leased) {
         try await $0.acquire(timeout: $1.timeout).release()
     }
     semaphore.row(
-        "withLease(permits:timeout:onPosition:_:)", .wait, body: .losesHold, records: .nothing, blocked: leased
+        "withLease(permits:timeout:onPosition:_:), with positions", .wait, body: .losesHold, records: .nothing,
+        blocked: leased
     ) {
         semaphore, s in
         try await semaphore.withLease(timeout: s.timeout, onPosition: ignore) { _ in try await s.work() }
     }
-    semaphore.row("acquire(permits:timeout:onPosition:)", .wait, blocked: leased) {
+    semaphore.row("acquire(permits:timeout:onPosition:), with positions", .wait, blocked: leased) {
         try await $0.acquire(timeout: $1.timeout, onPosition: ignore).release()
-    }
-    semaphore.row("acquire(permits:until:)", .wait, blocked: leased) {
-        try await $0.acquire(until: TestClock.now + $1.timeout).release()
     }
     semaphore.row("tryAcquire(permits:)", .attempt) { it, _ in try await required(it.tryAcquire()).release() }
     semaphore.row("currentLimit()", .read) { it, _ in try await check(it.currentLimit() == 1) }

@@ -1,28 +1,8 @@
 import Foundation
 import Recipes
 
-/// What the three queues have in common.
-private protocol AnyQueue: Sendable {
+private protocol AnyQueue: SharedQueue<String>, Sendable {
     func add(_ item: String) async throws
-    func take(timeout: Duration?) async throws(ZooKeeperError) -> String
-    func tryTake() async throws(ZooKeeperError) -> String?
-    func receive(timeout: Duration?) async throws(ZooKeeperError) -> QueueDelivery<String>
-    func tryReceive() async throws(ZooKeeperError) -> QueueDelivery<String>?
-    func count() async throws(ZooKeeperError) -> Int
-    func list(limit: Int) async throws(ZooKeeperError) -> [QueueEntry]
-    var deadLetters: DistributedQueue<[UInt8]> { get }
-
-    typealias Listener = @Sendable (QueueDelivery<String>, any Error) -> Void
-    typealias End = @Sendable () async throws -> Void
-    typealias Body = @Sendable (QueueDelivery<String>) async throws -> Void
-    func consume(
-        pauses: RetryPauses, onFailure: Listener?, until end: End?,
-        _ body: (QueueDelivery<String>) async throws -> Void) async throws(ZooKeeperError)
-    func consume(concurrency: Int, pauses: RetryPauses, onFailure: Listener?, _ body: @escaping Body)
-        async throws(ZooKeeperError)
-    func consume(
-        concurrency: Int, pauses: RetryPauses, onFailure: Listener?, until end: @escaping End, _ body: @escaping Body)
-        async throws(ZooKeeperError)
 }
 
 extension DistributedQueue<String>: AnyQueue {
@@ -62,7 +42,12 @@ extension Subject where Value: AnyQueue {
             call)
     }
 
-    fileprivate func addCommonRows() {
+    fileprivate func addCommonRows() { inherited(from: "SharedQueue").addRows() }
+
+    private func addRows() {
+        row("take(upTo:timeout:)", .timedWrite, given: filled, blocked: absent) {
+            try await check($0.take(upTo: 5, timeout: $1.timeout).first == "given")
+        }
         row("take(timeout:)", .timedWrite, given: filled, blocked: absent) {
             try await check($0.take(timeout: $1.timeout) == "given")
         }
@@ -80,7 +65,8 @@ extension Subject where Value: AnyQueue {
             }
         }
         row(
-            "consume(concurrency:pauses:onFailure:_:)", .wait, body: .runsAgain, records: emptied, given: filled,
+            "consume(concurrency:pauses:onFailure:until:_:), without an end", .wait, body: .runsAgain, records: emptied,
+            given: filled,
             blocked: absent
         ) {
             queue, s in
@@ -116,9 +102,6 @@ func addQueues(to table: Table) {
     plain.putting("put(_:timeout:)") { try await $0.put("mine", timeout: $1.timeout) }
     plain.putting("put(contentsOf:timeout:)") { try await $0.put(contentsOf: ["mine"], timeout: $1.timeout) }
     plain.putting("tryPut(_:)", tryPut) { queue, _ in try await check(queue.tryPut("mine")) }
-    plain.row("take(upTo:timeout:)", .timedWrite, given: plain.filled, blocked: absent) {
-        try await check($0.take(upTo: 5, timeout: $1.timeout).first == "given")
-    }
     plain.row("retryDeadLetters(limit:)", .write, given: plain.buried) { queue, _ in
         try await check(queue.retryDeadLetters() > 0)
     }
@@ -143,9 +126,6 @@ func addQueues(to table: Table) {
     delayed.putting("put(_:after:timeout:)") { try await $0.put("mine", after: .zero, timeout: $1.timeout) }
     delayed.putting("put(contentsOf:after:timeout:)") {
         try await $0.put(contentsOf: ["mine"], after: .zero, timeout: $1.timeout)
-    }
-    delayed.putting("put(_:dueMilliseconds:timeout:)") {
-        try await $0.put("mine", dueMilliseconds: 1, timeout: $1.timeout)
     }
     delayed.putting("put(_:due:timeout:)") { try await $0.put("mine", due: .distantPast, timeout: $1.timeout) }
     delayed.row("retryDeadLetters(limit:)", .write, given: delayed.buried) { queue, _ in

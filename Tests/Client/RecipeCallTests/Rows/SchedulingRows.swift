@@ -10,7 +10,9 @@ func addScheduling(to table: Table) {
     }
     let assigned = rival { s in try await partitioner(s).run { _ in try await s.work() } }
     for (subject, blocked) in [(partitioner, assigned), (named, nil)] {
-        subject.row("run(_:)", .wait, body: .runsAgain, records: .nothing, isNamed: true, blocked: blocked) {
+        subject.row(
+            "run(until:_:), without an end", .wait, body: .runsAgain, records: .nothing, isNamed: true, blocked: blocked
+        ) {
             partitioner, s in
             try await s.untilWorked { work in try await partitioner.run { _ in try await work() } }
         }
@@ -59,7 +61,8 @@ private func addCommands(to table: Table) {
         try await obey(s)
     }
     channel.row(
-        "run(as:startingAt:timeout:_:)", .join, body: .runsAgain, records: acknowledged, given: published,
+        "run(as:startingAt:timeout:until:_:), without an end", .join, body: .runsAgain, records: acknowledged,
+        given: published,
         blocked: obeyed
     ) { it, s in
         try await s.untilWorked { work in
@@ -110,7 +113,8 @@ private func addSchedules(to table: Table) {
     let succeeded = WorkRecord.shown {
         try await schedule($0).status()?.runs.contains { $0.outcome == .succeeded } == true
     }
-    schedule.row("run(_:)", .wait, body: .runsAgain, records: succeeded, blocked: running) { schedule, s in
+    schedule.row("run(until:_:), without an end", .wait, body: .runsAgain, records: succeeded, blocked: running) {
+        schedule, s in
         try await s.untilWorked { work in try await schedule.run { _ in try await work() } }
     }
     schedule.row("run(until:_:)", .wait, body: .runsAgain, records: succeeded, blocked: running) { schedule, s in

@@ -20,7 +20,7 @@ func addServices(to table: Table) {
     services.row("names()", .read, given: registered) { try await check($0.names() == [$1.name]) }
     services.row("instances(of:)", .read, given: registered) { try await check($0.instances(of: $1.name).count == 1) }
 
-    let registration = table.handle("ServiceRegistration") { try await services($0).register(instance($0)) }
+    let registration = table.handle("Services.Registration") { try await services($0).register(instance($0)) }
     var updating = Conduct.write
     // While the next session registers it again.
     updating.outage = .succeeds(or: .unreachable, .sessionExpired, .noNode)
@@ -35,7 +35,7 @@ func addServices(to table: Table) {
         try await check(registration.ended() == .released)
     }
 
-    let directory = table.recipe("ServiceDirectory") { try await services($0).directory(of: $0.name) }
+    let directory = table.recipe("Services.Directory") { try await services($0).directory(of: $0.name) }
     directory.row("ready(timeout:)", .wait, isNamed: true, given: registered) {
         try await $0.ready(timeout: $1.timeout)
         try check($0.instances.count == 1)

@@ -89,7 +89,7 @@ private func addConfigurations(to table: Table) {
             name: "SharedConfiguration.publish(_:afterTrialOf:on:expecting:onStart:)",
             exemption: "fails at any lost connection by design, which SettingTrialTests checks"))
 
-    let revision: @Sendable (Stage) async throws -> ConfigurationRevision<String> = {
+    let revision: @Sendable (Stage) async throws -> SharedConfiguration<String>.Revision = {
         try await required(plain($0.peer).current())
     }
     let acknowledged: Arrangement = { s in
@@ -112,7 +112,10 @@ private func addConfigurations(to table: Table) {
     ) { it, s in
         try await s.gracefully { end, work in try await it.follow(as: s.name, until: end) { _ in try await work() } }
     }
-    plain.row("follow(as:_:)", .wait, body: .goesOn(.succeeds), records: answered, given: published, blocked: absent) {
+    plain.row(
+        "follow(as:until:_:), without an end", .wait, body: .goesOn(.succeeds), records: answered, given: published,
+        blocked: absent
+    ) {
         it, s in
         try await s.run {
             try await it.follow(as: s.name) { _ in try await s.work() }

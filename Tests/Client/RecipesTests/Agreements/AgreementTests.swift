@@ -45,7 +45,7 @@ struct AgreementTests {
     func commit() async throws {
         try await Live.run { live in
             let once = OneShot<Void>()
-            let (a, b) = (Party(), Party { if $0 == "commit x", once.fire(()) { throw InvalidQueueItem("busy") } })
+            let (a, b) = (Party(), Party { if $0 == "commit x", once.fire(()) { throw InvalidConfiguration("busy") } })
             a.serve(as: "a", try await live.connect(), live.path)
             b.serve(as: "b", try await live.connect(), live.path)
             let side = Agreement<String>(try await live.connect(), at: live.path)
@@ -64,7 +64,7 @@ struct AgreementTests {
     @Test("A change aborts and names a participant that is stuck in an earlier commit, until an operator frees it")
     func stuck() async throws {
         try await Live.run { live in
-            let party = Party { if $0 == "commit bad" { throw InvalidQueueItem("never") } }
+            let party = Party { if $0 == "commit bad" { throw InvalidConfiguration("never") } }
             party.serve(as: "a", try await live.connect(), live.path, concurrency: 1)
             let side = Agreement<String>(try await live.connect(), at: live.path)
             #expect(try await side.propose("bad", id: "1", to: ["a"], timeout: Self.long) == .committed)
@@ -119,7 +119,7 @@ struct AgreementTests {
         try await Live.run { live in
             let hung = OneShot<Void>()
             let party = Party {
-                if $0 == "abort" { throw InvalidQueueItem("never") }
+                if $0 == "abort" { throw InvalidConfiguration("never") }
                 if hung.fire(()) { try await OneShot<Void>().wait() }
             }
             let side = Agreement<String>(try await live.connect(), at: live.path)
@@ -143,7 +143,7 @@ struct AgreementTests {
             let unwilling = Party {
                 guard $0 == step else { return }
                 try await began.wait()
-                throw InvalidQueueItem("sold out")
+                throw InvalidConfiguration("sold out")
             }
             slow.serve(as: "a", try await live.connect(), live.path)
             unwilling.serve(as: "b", try await live.connect(), live.path)
@@ -260,7 +260,7 @@ struct AgreementTests {
                     try await side.propose("", id: id, to: names)
                 }
             }
-            Party { if $0 == "can" { throw InvalidQueueItem("no") } }.serve(
+            Party { if $0 == "can" { throw InvalidConfiguration("no") } }.serve(
                 as: "p100", try await live.connect(), live.path)
             #expect(try await side.propose("", id: "1", to: hundred, timeout: Self.long) != .committed)
             #expect(try await side.status(of: "1")?.participants.count == 100)

@@ -22,9 +22,10 @@ struct DoubleBarrierRoundTests {
             let old = DoubleBarrier(first, at: live.path, count: 3, breaks: breaks)
             switch failure {
             case .bodiesThrow:
-                let tasks = (0..<3).map { _ in startTask { try await old.together { throw InvalidQueueItem("failed") } }
+                let tasks = (0..<3).map { _ in
+                    startTask { try await old.together { throw InvalidConfiguration("failed") } }
                 }
-                for task in tasks { await #expect(throws: InvalidQueueItem.self) { try await task.value } }
+                for task in tasks { await #expect(throws: InvalidConfiguration.self) { try await task.value } }
                 await old.waitUntilClean()
                 // Other libraries would believe it.
                 #expect(try await live.names(with: first) == [])
@@ -176,7 +177,7 @@ struct DoubleBarrierRoundTests {
     }
 
     /// Returns a latecomer that has outlasted its round at a barrier for two.
-    private func outlastingMember(of barrier: DoubleBarrier) async throws -> DoubleBarrierMember {
+    private func outlastingMember(of barrier: DoubleBarrier) async throws -> DoubleBarrier.Member {
         let entering = startTask { try await barrier.enter() }
         let originals = [try await barrier.enter(), try await entering.value]
         let late = try await barrier.enter()
@@ -193,7 +194,7 @@ struct DoubleBarrierRoundTests {
             let client = try await live.connect()
             try await client.create(live.path, Array(data.utf8))
             let barrier = DoubleBarrier(client, at: live.path, count: 2)
-            var latecomers: [DoubleBarrierMember] = []
+            var latecomers: [DoubleBarrier.Member] = []
             for _ in 0..<3 {
                 latecomers.append(try await outlastingMember(of: barrier))
                 await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {

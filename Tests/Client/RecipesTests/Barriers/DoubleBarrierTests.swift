@@ -94,7 +94,7 @@ struct DoubleBarrierTests {
                 startTask {
                     try await barrier.together {
                         running.change { $0 += 1 }
-                        if number == 1 { throw InvalidQueueItem("of no use") }
+                        if number == 1 { throw InvalidConfiguration("of no use") }
                     }
                 }
             }
@@ -104,7 +104,7 @@ struct DoubleBarrierTests {
             tasks.append(start(2))
             for (number, task) in tasks.enumerated() {
                 if number == 1 {
-                    await #expect(throws: InvalidQueueItem.self) { try await task.value }
+                    await #expect(throws: InvalidConfiguration.self) { try await task.value }
                 } else {
                     try await task.value
                 }

@@ -69,7 +69,7 @@ struct GateTests {
     }
 
     private static let otherRecipes: [(String, @Sendable (ZooKeeperClient, String) async throws -> Void)] = [
-        ("a setting", { try await SharedConfiguration<Coded<Bool>>($0, at: $1).publish(true) }),
+        ("a setting", { try await SharedConfiguration<Bool>($0, at: $1).publish(true) }),
         ("an address with a port", { try await SharedConfiguration<String>($0, at: $1).publish("10.0.0.7:5432") }),
         ("a version number", { try await SharedConfiguration<String>($0, at: $1).publish("1.2.3.400") }),
         ("a shared value", { _ = try await SharedValue<Int32>($0, at: $1).seed(1) }),

@@ -12,7 +12,8 @@ struct CacheTests {
 
     /// Reads changes until one is the expected one.
     static func skip(
-        _ changes: inout CacheChanges.AsyncIterator, until isExpected: (CacheChange) -> Bool
+        _ changes: inout some AsyncIteratorProtocol<CacheChange, ZooKeeperError>,
+        until isExpected: (CacheChange) -> Bool
     ) async throws {
         while let change = try await changes.next() {
             if isExpected(change) { return }
@@ -214,7 +215,7 @@ struct CacheTests {
                 try await live.connect(), core, .subtree, CacheLimits(), watchMode: .oneShot)
             defer { task.cancel() }
             try await core.waitUntilFilled(timeout: .seconds(60))
-            var changes = CacheChanges(core: core).makeAsyncIterator()
+            var changes = core.changes.makeAsyncIterator()
             for round in 0..<3 {
                 try await writer.ensurePath(live.path + "/a/b")
                 try await writer.create(live.path + "/a/c", [1])

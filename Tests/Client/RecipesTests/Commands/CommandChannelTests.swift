@@ -28,8 +28,8 @@ struct CommandChannelTests {
         try await until { try await channel.clients().contains(where: { $0.name == name }) }
     }
 
-    static func waitUntilComplete(_ number: Int32, _ channel: CommandChannel) async throws -> CommandStatus {
-        var last: CommandStatus?
+    static func waitUntilComplete(_ number: Int32, _ channel: CommandChannel) async throws -> CommandChannel.Status {
+        var last: CommandChannel.Status?
         for try await status in channel.progress(of: number) { last = status }
         return try #require(last)
     }
@@ -87,7 +87,7 @@ struct CommandChannelTests {
             try await Self.waitUntilKnown("a", channel)
             #expect(
                 try await Self.waitUntilComplete(0, channel).acknowledged.first?.result
-                    == CommandResult("no luck", failed: true))
+                    == CommandChannel.Reply("no luck", failed: true))
             _ = try await Self.waitUntilComplete(1, channel)
             #expect(try await client.data(at: path + "/effect").bytes == [1])
             let acknowledgement = try await client.exists(channel.clientsPath + "/a")

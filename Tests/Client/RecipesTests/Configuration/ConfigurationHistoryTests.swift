@@ -19,7 +19,7 @@ struct ConfigurationHistoryTests {
             let path = live.path + "/a/limits"
             let limits = SharedConfiguration<Limits>(client, at: path, options: .init(historyLimit: 3))
             #expect(try await limits.history().isEmpty)
-            var last: ConfigurationRevision<Limits>?
+            var last: SharedConfiguration<Limits>.Revision?
             for rate in 0..<5 { last = try await limits.publish(Limits(rate: rate)) }
             #expect(last?.version == 4)
             let kept = try await limits.history()

@@ -157,7 +157,7 @@ struct SettingTrialTests {
             (#"{"burst":1,"hosts":[{"name":"a","weight":1},{"name":"b","weight":1,"zone":1}]}"#, nil),
         ] as [(String, String?)])
     func addedKeys(candidate: String, unread: String?) throws {
-        let coding = try ValueCoding.configuration(default: SchemaEvolutionTests.Settings())
+        let coding = try ValueCoding.configuration.withDefault(SchemaEvolutionTests.Settings())
         let stored = #"{"burst":1,"hosts":[{"name":"b","weight":1,"zone":1}]}"#
         do {
             try coding.requireReading(keysOf: Array(candidate.utf8), addedTo: Array(stored.utf8))

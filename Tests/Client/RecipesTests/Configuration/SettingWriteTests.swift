@@ -51,7 +51,7 @@ struct SettingWriteTests {
     private static func published<Value: Codable & Sendable>(_ value: Value, over stored: String? = nil) throws
         -> String
     {
-        var draft = ConfigurationDraft(content: [:])
+        var draft = ConfigurationSet.Draft(content: [:])
         draft.values["key"] = stored.map { Array($0.utf8) }
         try draft.set("key", to: value)
         return String(decoding: draft.values["key"] ?? [], as: UTF8.self)
@@ -128,19 +128,19 @@ struct SettingWriteTests {
     func race() async throws {
         try await Live.run { live in
             let clients = [try await live.connect(), try await live.connect()]
-            let own = SharedConfiguration<Coded<Pool>>(clients[0], at: live.path)
-            try await own.publish(Coded(Pool()))
+            let own = SharedConfiguration<Pool>(clients[0], at: live.path)
+            try await own.publish(Pool())
             try await withThrowingTaskGroup { group in
-                group.addTask { for size in 1...10 { try await own.publish(Coded(Pool(size: size, idle: nil))) } }
+                group.addTask { for size in 1...10 { try await own.publish(Pool(size: size, idle: nil)) } }
                 for number in 1...10 {
-                    try await SharedConfiguration<Coded<[String: Int?]>>(clients[1], at: live.path).update {
-                        Coded(($0?.content ?? [:]).merging(["new\(number)": number]) { $1 })
+                    try await SharedConfiguration<[String: Int?]>(clients[1], at: live.path).update {
+                        ($0 ?? [:]).merging(["new\(number)": number]) { $1 }
                     }
                 }
                 try await group.waitForAll()
             }
-            let all = SharedConfiguration<Coded<[String: Int?]>>(clients[0], at: live.path)
-            #expect(try await all.current(consistency: .latest)?.value.content.count == 12)
+            let all = SharedConfiguration<[String: Int?]>(clients[0], at: live.path)
+            #expect(try await all.current(consistency: .latest)?.value.count == 12)
         }
     }
 

@@ -16,9 +16,9 @@ struct DecimalTextTests {
         let bytes = Array(text.utf8)
         let node = CachedNode(path: "/n", bytes: bytes, stat: .fresh)
         let error = #expect(throws: InvalidConfiguration.self) { try Int32(configurationBytes: bytes) }
-        #expect(error?.description.contains("use Coded<Int>") == true)
+        #expect(error?.description.contains("use Int") == true)
         #expect(throws: InvalidConfiguration.self) { try Int64(configurationBytes: bytes) }
-        #expect(throws: InvalidConfiguration.self) { try Coded<Int64>(configurationBytes: bytes) }
+        #expect(throws: InvalidConfiguration.self) { try ValueCoding<Int64>.codableConfiguration.value(bytes) }
         #expect(throws: InvalidConfiguration.self) { try node.value(as: Int32.self) }
     }
 

@@ -21,9 +21,23 @@ struct GracefulShutdownTests {
         func run(
             _ client: ZooKeeperClient, _ path: String, isFinished: Bool = true, until end: @escaping Work,
             _ work: @escaping Work
-        )
-            async throws
-        {
+        ) async throws {
+            try await start(client, path, until: end, work)
+            switch self {
+            case .election, .singleton, .partitioner: break
+            case .commands:
+                let statuses = try await CommandChannel(client, at: path).statuses()
+                #expect(statuses.map(\.acknowledged.count).sorted() == [0, isFinished ? 1 : 0])
+            case .revisions:
+                let answers = try await SharedConfiguration<Int>(client, at: path).acknowledgements()
+                #expect(answers.map(\.version) == (isFinished ? [0] : []))
+            case .consumer, .consumers:
+                let entries = try await DistributedQueue<Int>(client, at: path + "/queue").list()
+                #expect(entries.map(\.deliveries) == (isFinished ? [0] : [0, 0]))
+            }
+        }
+
+        func start(_ client: ZooKeeperClient, _ path: String, until end: Work?, _ work: @escaping Work) async throws {
             switch self {
             case .election:
                 try await MasterElection(client, at: path).run(until: end) { _ in
@@ -42,24 +56,21 @@ struct GracefulShutdownTests {
                     try await work()
                     return CommandOutcome()
                 }
-                #expect(try await channel.statuses().map(\.acknowledged.count).sorted() == [0, isFinished ? 1 : 0])
             case .revisions:
-                let value = SharedConfiguration<Coded<Int>>(client, at: path)
+                let value = SharedConfiguration<Int>(client, at: path)
                 try await value.publish(1)
                 try await value.follow(as: "a", until: end) { revision in
-                    try await value.publish(Coded(revision.value.content + 1))
+                    try await value.publish(revision.value + 1)
                     try await work()
                 }
-                #expect(try await value.acknowledgements().map(\.version) == (isFinished ? [0] : []))
             case .consumer, .consumers:
-                let queue = DistributedQueue<Coded<Int>>(client, at: path + "/queue")
+                let queue = DistributedQueue<Int>(client, at: path + "/queue")
                 try await queue.put(contentsOf: [1, 2])
                 if self == .consumer {
                     try await queue.consume(until: end) { _ in try await work() }
                 } else {
                     try await queue.consume(concurrency: 1, until: end) { _ in try await work() }
                 }
-                #expect(try await queue.list().map(\.deliveries) == (isFinished ? [0] : [0, 0]))
             }
         }
     }
@@ -90,6 +101,25 @@ struct GracefulShutdownTests {
             let ended = OneShot<Void>()
             let entries = try await end(call, live) { ended.fire(()) }
             #expect(entries == 1 && ended.value != nil)
+        }
+    }
+
+    @Test(
+        "A long-running call returns when its task is cancelled, with or without a graceful shutdown",
+        arguments: Call.allCases, [true, false])
+    func cancelled(_ call: Call, hasEnd: Bool) async throws {
+        try await Live.run { live in
+            let (client, begun) = (try await live.connect(), OneShot<Void>())
+            let never: Work = { try await OneShot<Void>().wait() }
+            let task = startTask {
+                try await call.start(client, live.path, until: hasEnd ? never : nil) {
+                    begun.fire(())
+                    try await never()
+                }
+            }
+            try await begun.wait()
+            task.cancel()
+            try await task.value
         }
     }
 
@@ -211,8 +241,7 @@ struct GracefulShutdownTests {
             }
             try await Live.waitUntil(1, contendAt: live.path, with: client)
             #expect(term.isLeading)
-            try await DistributedQueue<Coded<Int>>(client, at: live.path + "/queue").consume(concurrency: 3, until: {})
-            { _ in
+            try await DistributedQueue<Int>(client, at: live.path + "/queue").consume(concurrency: 3, until: {}) { _ in
             }
         }
     }

@@ -46,14 +46,14 @@ struct NodeNameTests {
         let both = [composed, decomposed].inByteOrder().map {
             GroupMember(name: $0, node: .init(data: [], stat: .fresh))
         }
-        let change = GroupChange(from: both, to: [both[1]])
+        let change = Group.Change(from: both, to: [both[1]])
         #expect(change.left.count == 1 && change.joined.isEmpty)
         #expect(change.left.first?.name.isSameNode(as: both[0].name) == true)
     }
 
     @Test("A configuration draft distinguishes keys that differ only in Unicode normalization")
     func drafts() throws {
-        var draft = ConfigurationDraft(content: [NodeName(composed): [1], NodeName(decomposed): [2], "other": [3]])
+        var draft = ConfigurationSet.Draft(content: [NodeName(composed): [1], NodeName(decomposed): [2], "other": [3]])
         draft.values["other"] = nil
         draft.values["new"] = [4]
         try draft.set(decomposed, to: [UInt8(5)])

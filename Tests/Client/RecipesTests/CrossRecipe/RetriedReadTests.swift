@@ -14,7 +14,7 @@ struct RetriedReadTests {
             let relay = try Relay()
             defer { relay.stop() }
             let client = try await live.connect(to: relay.connectString)
-            let value = SharedConfiguration<Coded<Int>>(client, at: live.path + "/value")
+            let value = SharedConfiguration<Int>(client, at: live.path + "/value")
             try await value.publish(1)
             relay.loseNextAnswer()
             #expect(try await value.current()?.value == 1)

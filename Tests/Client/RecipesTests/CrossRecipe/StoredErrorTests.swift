@@ -43,7 +43,7 @@ struct StoredErrorTests {
             defer { run.cancel() }
             try await CommandChannelTests.waitUntilKnown("a", channel)
             let status = try await CommandChannelTests.waitUntilComplete(number, channel)
-            #expect(status.acknowledged.first?.result == CommandResult("Refused", failed: true))
+            #expect(status.acknowledged.first?.result == CommandChannel.Reply("Refused", failed: true))
         }
     }
 

@@ -48,11 +48,9 @@ struct LeaderLatchTests {
             #expect(term.isLeading)
             #expect(try await Self.phantoms(live, client) == [])
 
-            // An earlier release takes the czxid of the node for the token.
-            let seenByEarlierRelease = FencingToken(try #require(try await client.exists(term.path)).czxid)
             try await client.delete(latch.path)
             await term.resign()
-            #expect(try await next.value.token > seenByEarlierRelease)
+            #expect(try await next.value.token > term.token)
             #expect(try await Self.phantoms(live, client) == [])
         }
     }
@@ -181,7 +179,7 @@ struct LeaderLatchTests {
             #expect(try await latch.watch.fired().kind == .deleted)
             #expect(try await election.candidates().map(\.path) == [second.path, latch.path, before[2].path])
 
-            // An earlier release renews its term if its node is older than the record.
+            // A candidate renews its term if its node is older than the record.
             #expect(try await client.exists(live.path + "/handed-over")?.mzxid == second.token.zxid)
             try await client.delete(latch.path)
             await second.resign()
@@ -246,10 +244,10 @@ struct LeaderLatchTests {
             let seen = try await election.leader()
             #expect(seen?.identity == "new" && seen?.token == term.token && term.isLeading)
 
-            let seenByEarlierRelease = FencingToken(try #require(try await client.exists(term.path)).czxid)
+            let recreation = FencingToken(try #require(try await client.exists(term.path)).czxid)
             try await client.deleteIfPresent(latch.path)
             await term.resign()
-            #expect(try await next.value.token > seenByEarlierRelease)
+            #expect(try await next.value.token > recreation)
             #expect(try await Self.phantoms(live, client) == [])
         }
     }

@@ -10,7 +10,7 @@ struct FailureDetectorTests {
         GroupMember(name: name, node: SampleNodes.node("", czxid: czxid, version: version, mtime: Int64(version) * 100))
     }
 
-    static func words(_ changes: [MemberHealth]) -> [String] { changes.map { "\($0.name) \($0.condition)" } }
+    static func words(_ changes: [HeartbeatMonitor.Health]) -> [String] { changes.map { "\($0.name) \($0.condition)" } }
 
     static func judge() -> FailureDetector {
         FailureDetector(suspectAfter: .seconds(3), deadAfter: .seconds(10))

@@ -98,7 +98,7 @@ struct GroupFaultTests {
             let group = Group(try await live.connect(), at: live.path)
             var changes = Group(client, at: live.path).changes.makeAsyncIterator()
             _ = try await changes.next()
-            var members: [Membership] = []
+            var members: [Group.Membership] = []
             for number in 0..<5 {
                 relay.drop()
                 members.append(try await group.join(as: "m\(number)"))

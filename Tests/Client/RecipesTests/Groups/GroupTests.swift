@@ -12,8 +12,8 @@ struct GroupTests {
     /// Follows until the members have these names and returns the last change.
     @discardableResult
     static func follow(
-        _ changes: inout Group.Changes.AsyncIterator, until names: [String]
-    ) async throws -> GroupChange {
+        _ changes: inout some AsyncIteratorProtocol<Group.Change, ZooKeeperError>, until names: [String]
+    ) async throws -> Group.Change {
         while true {
             let change = try #require(try await changes.next())
             if change.members.map(\.name) == names { return change }
@@ -21,7 +21,7 @@ struct GroupTests {
     }
 
     /// Starts to join as `a` and returns when it waits for another node to go.
-    static func joinBehindAnother(_ group: Group) async throws -> Task<Membership, any Error> {
+    static func joinBehindAnother(_ group: Group) async throws -> Task<Group.Membership, any Error> {
         let waits = OneShot<Void>()
         let joining = startTask {
             try await ClientStep.$observer.withValue({ if $0.hasPrefix("answer exists") { waits.fire(()) } }) {
@@ -65,9 +65,10 @@ struct GroupTests {
         try await Live.run { live in
             let group = Group(try await live.connect(), at: live.path)
             let names = (100..<200).map { "m\($0)" }
-            let joined = try await withThrowingTaskGroup(of: Membership.self, returning: [Membership].self) { tasks in
+            let joined = try await withThrowingTaskGroup(of: Group.Membership.self, returning: [Group.Membership].self)
+            { tasks in
                 for name in names { tasks.addTask { try await group.join(as: name) } }
-                var all: [Membership] = []
+                var all: [Group.Membership] = []
                 for try await one in tasks { all.append(one) }
                 return all
             }

@@ -10,8 +10,8 @@ import VirtualTime
 struct HeartbeatMonitorTests {
     /// The next report in which this member's condition has changed.
     static func next(
-        _ reports: inout HeartbeatMonitor.Reports.AsyncIterator, about name: String
-    ) async throws -> MemberHealth {
+        _ reports: inout some AsyncIteratorProtocol<HeartbeatMonitor.Report, ZooKeeperError>, about name: String
+    ) async throws -> HeartbeatMonitor.Health {
         while true {
             let report = try #require(try await reports.next())
             if let health = report.changed.first(where: { $0.name == name }) { return health }

@@ -18,14 +18,14 @@ struct LateHeartbeatTests {
             defer { relay.stop() }
             let other = try await live.connect()
             let old = try await Group(client, at: live.path).join(as: "a", payload: [1])
-            let (successor, path) = (OneShot<Membership>(), old.path)
+            let (successor, path) = (OneShot<Group.Membership>(), old.path)
             // The transaction leaves the old member no moment in which it could create its node again.
             let trigger = StepTrigger(at: 1) {
                 await ClientStep.$observer.withValue(nil) {
                     await #expect(throws: Never.self) {
                         let keeper = KeptNode(.member, other, at: path, acl: .open, payload: [2])
                         try await keeper.begin(by: .never) { _ in .replace }
-                        successor.fire(Membership(keeper))
+                        successor.fire(Group.Membership(keeper))
                         _ = try await old.lost()
                     }
                 }

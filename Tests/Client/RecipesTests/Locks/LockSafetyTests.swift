@@ -104,7 +104,7 @@ struct LockSafetyTests {
             let new = try await DistributedLock(try await live.connect(), at: live.path).acquire()
             var fence = FenceGuard()
             #expect(throws: Never.self) { try fence.admit(new.token) }
-            #expect(throws: StaleToken.self) { try fence.admit(old.token) }
+            #expect(throws: FenceGuard.StaleToken.self) { try fence.admit(old.token) }
         }
     }
 
@@ -152,7 +152,7 @@ struct LockSafetyTests {
                 try await lock.acquire(timeout: .milliseconds(30))
             }
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
-                try await lock.acquire(until: TestClock.now - .seconds(1))
+                try await lock.acquire(timeout: .seconds(-1))
             }
             await #expect(throws: ZooKeeperError(.deadlineExceeded, path: live.path)) {
                 try await lock.withLock(timeout: .zero) { _ in }

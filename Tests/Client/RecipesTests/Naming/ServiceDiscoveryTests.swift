@@ -67,7 +67,7 @@ struct ServiceDiscoveryTests {
     func dropped() async throws {
         try await Live.run { live in
             let services = Services<Place>(try await live.connect(), at: live.path)
-            var one: ServiceRegistration<Place>? = try await services.register(Self.instance("1"))
+            var one: Services<Place>.Registration? = try await services.register(Self.instance("1"))
             #expect(one?.isRegistered == true)
             let isAlive = { [weak one] in one != nil }
             one = nil
@@ -215,9 +215,10 @@ struct ServiceDiscoveryTests {
             "registrationTimeUTC":1700000000000,"serviceType":"DYNAMIC","uriSpec":{"parts":[]},"enabled":false}
             """
         let instance = try ServiceInstance<Place>(configurationBytes: Array(curator.utf8))
-        let expected = ServiceInstance(
+        var expected = ServiceInstance(
             service: "orders", id: "7", address: "h", port: 8080, metadata: Place(zone: "b"),
-            registeredMilliseconds: 1_700_000_000_000, isEnabled: false)
+            isEnabled: false)
+        expected.registeredMilliseconds = 1_700_000_000_000
         #expect(instance == expected)
         let ours = """
             {"address":"h","enabled":false,"id":"7","name":"orders","payload":{"zone":"b"},"port":8080,\

@@ -90,18 +90,20 @@ struct SharePlanTests {
 
     @Test("Only a wrong assignment is corrected, and urgently only if an owner has left")
     func corrections() throws {
-        let right = ShareAssignment(generation: 4, owners: ["x": "a", "y": "b"])
-        func correction(_ current: ShareAssignment?, _ members: String...) -> (new: ShareAssignment, isUrgent: Bool)? {
+        let right = Partitioner.Assignment(generation: 4, owners: ["x": "a", "y": "b"])
+        func correction(_ current: Partitioner.Assignment?, _ members: String...) -> (
+            new: Partitioner.Assignment, isUrgent: Bool
+        )? {
             SharePlan.correction(of: current, ["x", "y"], to: members)
         }
         #expect(correction(right, "a", "b") == nil)
         #expect(correction(right) == nil)
         #expect(correction(nil) == nil)
         let first = try #require(correction(nil, "a", "b"))
-        #expect(first == (ShareAssignment(generation: 1, owners: right.owners), false))
+        #expect(first == (Partitioner.Assignment(generation: 1, owners: right.owners), false))
         let urgent = try #require(correction(right, "a", "c"))
-        #expect(urgent == (ShareAssignment(generation: 5, owners: ["x": "a", "y": "c"]), true))
-        let both = ShareAssignment(generation: .max, owners: ["x": "a", "y": "a"])
+        #expect(urgent == (Partitioner.Assignment(generation: 5, owners: ["x": "a", "y": "c"]), true))
+        let both = Partitioner.Assignment(generation: .max, owners: ["x": "a", "y": "a"])
         #expect(try #require(correction(both, "a", "b")).isUrgent == false)
     }
 

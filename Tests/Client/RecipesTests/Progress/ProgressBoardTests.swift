@@ -9,8 +9,9 @@ import VirtualTime
 @Suite("Progress boards", .virtual)
 struct ProgressBoardTests {
     static func follow(
-        _ summaries: inout ProgressBoard.Summaries.AsyncIterator, until isRight: (ProgressSummary) -> Bool
-    ) async throws -> ProgressSummary {
+        _ summaries: inout some AsyncIteratorProtocol<ProgressBoard.Summary, ZooKeeperError>,
+        until isRight: (ProgressBoard.Summary) -> Bool
+    ) async throws -> ProgressBoard.Summary {
         while true {
             let summary = try #require(try await summaries.next())
             if isRight(summary) { return summary }
@@ -26,7 +27,7 @@ struct ProgressBoardTests {
             #expect(try #require(try await summaries.next()).workers.isEmpty)
             let worker = try await board.start("a", total: 10, text: "warming up")
             let first = try await Self.follow(&summaries) { $0.count(.running) == 1 }
-            #expect(first.workers[0].report == ProgressReport(total: 10, text: "warming up"))
+            #expect(first.workers[0].report == ProgressBoard.Report(total: 10, text: "warming up"))
             worker.report(done: 5, text: "half")
             worker.advance()
             _ = try await Self.follow(&summaries) { $0.done == 6 }
@@ -66,7 +67,7 @@ struct ProgressBoardTests {
             #expect(try await client.exists(live.path + "/a")?.version == 1)
             await worker.end()
             let record = try await client.data(at: live.path + "/a")
-            #expect(try ProgressReport(configurationBytes: record.bytes).done == 1_998)
+            #expect(try ProgressBoard.Report(configurationBytes: record.bytes).done == 1_998)
             #expect(record.stat.ephemeralOwner == .none && record.stat.version == 0)
         }
     }
@@ -89,8 +90,8 @@ struct ProgressBoardTests {
 
     @Test(
         "A worker's earlier run counts in the sums whether or not its record has been pruned", arguments: [1, 100],
-        [ProgressReport.State.finished, .failed])
-    func rerun(keeping limit: Int, _ state: ProgressReport.State) async throws {
+        [ProgressBoard.Report.State.finished, .failed])
+    func rerun(keeping limit: Int, _ state: ProgressBoard.Report.State) async throws {
         try await Live.run { live in
             let board = ProgressBoard(try await live.connect(), at: live.path, keepingFinished: limit)
             for name in ["a", "b", "a"] {
@@ -174,7 +175,7 @@ struct ProgressBoardTests {
         try await Live.run { live in
             let client = try await live.connect()
             let board = ProgressBoard(client, at: live.path, interval: .seconds(3_600), keepingFinished: 3)
-            var workers: [ProgressWorker] = []
+            var workers: [ProgressBoard.Worker] = []
             for number in 0..<100 { workers.append(try await board.start("w\(number)", total: 1)) }
             await withDiscardingTaskGroup { group in
                 for worker in workers { group.addTask { await worker.end() } }

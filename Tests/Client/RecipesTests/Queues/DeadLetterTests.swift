@@ -29,7 +29,7 @@ struct DeadLetterTests {
                 try await queue.consume(pauses: .none, onFailure: report) { delivery in
                     guard delivery.item.number == 2 else {
                         counts.change { $0.append(delivery.count) }
-                        throw InvalidQueueItem("cannot do it")
+                        throw InvalidConfiguration("cannot do it")
                     }
                     done.fire(())
                 }
@@ -68,7 +68,7 @@ struct DeadLetterTests {
                         return tries
                     }
                     // Away for the first eight.
-                    guard number > 8 else { throw InvalidQueueItem("the database is away") }
+                    guard number > 8 else { throw InvalidConfiguration("the database is away") }
                     if done.change({
                         $0.insert(delivery.item.number); return $0.count
                     }) == total {

@@ -78,7 +78,7 @@ struct ScheduleTests {
             let (first, closing, steps) = (OneShot<(Schedule.Run, Int)>(), OneShot<Void>(), StepTrigger(at: 0) {})
             try await steps.observe {
                 try await schedule.run(closing: closing) { run in
-                    if first.fire((run, steps.steps)) { throw InvalidQueueItem(String(repeating: "x", count: 501)) }
+                    if first.fire((run, steps.steps)) { throw InvalidConfiguration(String(repeating: "x", count: 501)) }
                     closing.fire(())
                     let (old, before) = try await first.wait()
                     #expect(steps.steps - before <= 2 * 3)

@@ -34,18 +34,18 @@ struct ShopTests {
     func life() async throws {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try await servers.connect()
-            let orders = DistributedQueue<Coded<[String: Int]>>(client, at: "/shop/orders")
+            let orders = DistributedQueue<[String: Int]>(client, at: "/shop/orders")
             let first = try WorkerProcess("Shop", arguments: [servers.connectString])
             // The client's events reach the service's logger.
             #expect(try await first.line(with: "connected").contains("info shop"))
             _ = try await first.line(with: "leads")
-            try await orders.put(Coded(["id": 0]))
+            try await orders.put(["id": 0])
             _ = try await first.line(with: "ships 0 by post")
             try await ConfigurationSet(client, at: "/shop/settings").update { try $0.set("carrier", to: "rail") }
             var id = 0
             repeat {
                 id += 1
-                try await orders.put(Coded(["id": id]))
+                try await orders.put(["id": id])
             } while try await !first.line(with: "ships \(id) by").hasSuffix("rail")
 
             let second = try WorkerProcess("Shop", arguments: [servers.connectString])

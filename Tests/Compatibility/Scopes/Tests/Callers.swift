@@ -61,11 +61,11 @@ actor ActorCaller: Caller {
                 return .init()
             }
         case .delivery:
-            try await DistributedQueue<Coded<Int>>(client, at: path).consume { _ in local = add(await stage.stay()) }
+            try await DistributedQueue<Int>(client, at: path).consume { _ in local = add(await stage.stay()) }
         case .urgentDelivery:
-            try await PriorityQueue<Coded<Int>>(client, at: path).consume { _ in local = add(await stage.stay()) }
+            try await PriorityQueue<Int>(client, at: path).consume { _ in local = add(await stage.stay()) }
         case .dueDelivery:
-            try await DelayQueue<Coded<Int>>(client, at: path).consume(until: never) { _ in
+            try await DelayQueue<Int>(client, at: path).consume(until: never) { _ in
                 local = add(await stage.stay())
             }
         case .barrier: try await DoubleBarrier(client, at: path, count: 1).together { local = add(await stage.stay()) }
@@ -75,7 +75,7 @@ actor ActorCaller: Caller {
                 local = add(await stage.stay())
             }
         case .revision:
-            try await SharedConfiguration<Coded<Int>>(client, at: path).follow(as: "a", until: never) { _ in
+            try await SharedConfiguration<Int>(client, at: path).follow(as: "a", until: never) { _ in
                 local = add(await stage.stay())
             }
         case .client:
@@ -139,11 +139,11 @@ actor ActorCaller: Caller {
                 return .init()
             }
         case .delivery:
-            try await DistributedQueue<Coded<Int>>(client, at: path).consume { _ in local = add(await stage.stay()) }
+            try await DistributedQueue<Int>(client, at: path).consume { _ in local = add(await stage.stay()) }
         case .urgentDelivery:
-            try await PriorityQueue<Coded<Int>>(client, at: path).consume { _ in local = add(await stage.stay()) }
+            try await PriorityQueue<Int>(client, at: path).consume { _ in local = add(await stage.stay()) }
         case .dueDelivery:
-            try await DelayQueue<Coded<Int>>(client, at: path).consume(until: never) { _ in
+            try await DelayQueue<Int>(client, at: path).consume(until: never) { _ in
                 local = add(await stage.stay())
             }
         case .barrier: try await DoubleBarrier(client, at: path, count: 1).together { local = add(await stage.stay()) }
@@ -153,7 +153,7 @@ actor ActorCaller: Caller {
                 local = add(await stage.stay())
             }
         case .revision:
-            try await SharedConfiguration<Coded<Int>>(client, at: path).follow(as: "a", until: never) { _ in
+            try await SharedConfiguration<Int>(client, at: path).follow(as: "a", until: never) { _ in
                 local = add(await stage.stay())
             }
         case .client:
@@ -246,15 +246,15 @@ final class PlainCaller: Caller {
                 return .init()
             }
         case .delivery:
-            try await DistributedQueue<Coded<Int>>(client, at: path).consume { _ in
+            try await DistributedQueue<Int>(client, at: path).consume { _ in
                 local = await connection.send(stage.stay())
             }
         case .urgentDelivery:
-            try await PriorityQueue<Coded<Int>>(client, at: path).consume { _ in
+            try await PriorityQueue<Int>(client, at: path).consume { _ in
                 local = await connection.send(stage.stay())
             }
         case .dueDelivery:
-            try await DelayQueue<Coded<Int>>(client, at: path).consume(until: never) { _ in
+            try await DelayQueue<Int>(client, at: path).consume(until: never) { _ in
                 local = await connection.send(stage.stay())
             }
         case .barrier:
@@ -267,7 +267,7 @@ final class PlainCaller: Caller {
                 local = await connection.send(stage.stay())
             }
         case .revision:
-            try await SharedConfiguration<Coded<Int>>(client, at: path).follow(as: "a", until: never) { _ in
+            try await SharedConfiguration<Int>(client, at: path).follow(as: "a", until: never) { _ in
                 local = await connection.send(stage.stay())
             }
         case .client:

@@ -22,10 +22,10 @@ enum Scope: CaseIterable {
     func arrange(_ client: ZooKeeperClient) async throws {
         switch self {
         case .command: try await CommandChannel(client, at: path).publish("go")
-        case .delivery: try await DistributedQueue<Coded<Int>>(client, at: path).put(1)
-        case .urgentDelivery: try await PriorityQueue<Coded<Int>>(client, at: path).put(1, priority: 1)
-        case .dueDelivery: try await DelayQueue<Coded<Int>>(client, at: path).put(1, after: .zero)
-        case .revision: try await SharedConfiguration<Coded<Int>>(client, at: path).publish(1)
+        case .delivery: try await DistributedQueue<Int>(client, at: path).put(1)
+        case .urgentDelivery: try await PriorityQueue<Int>(client, at: path).put(1, priority: 1)
+        case .dueDelivery: try await DelayQueue<Int>(client, at: path).put(1, after: .zero)
+        case .revision: try await SharedConfiguration<Int>(client, at: path).publish(1)
         default: break
         }
     }

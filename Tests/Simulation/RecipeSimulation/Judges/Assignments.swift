@@ -15,9 +15,9 @@ struct Assignments: RecipeJudge {
             let candidates = run.history.lives(below: nodes.assigner).compactMap { life in
                 ContenderName(RecipeHistory.name(of: life.path)).map { (life: life, name: $0) }
             }
-            var before = ShareAssignment(generation: 0, owners: [:])
+            var before = Partitioner.Assignment(generation: 0, owners: [:])
             for write in run.history.writes where write.path == nodes.assignment {
-                guard let assignment = try? ShareAssignment(configurationBytes: write.value) else {
+                guard let assignment = try? Partitioner.Assignment(configurationBytes: write.value) else {
                     return "\(write.zxid) wrote no assignment"
                 }
                 guard assignment.generation == before.generation + 1 else {

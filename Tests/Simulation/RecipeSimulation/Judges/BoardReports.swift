@@ -1,11 +1,11 @@
 import ConclaveCore
 import Recipes
 
-/// Consoles show no more than a worker has done. A worker's last report stays on the board, and every console shows it in
-/// the end.
+/// Consoles show no more than a worker has done. A worker's last report stays on the board, and every console shows it
+/// in the end.
 ///
-/// The last report may be missing only if the process was killed, or if its session ended and it has no `EnsembleClient`.
-/// Source: documentation of `ProgressBoard`.
+/// The last report may be missing only if the process was killed, or if its session ended and it has no
+/// `EnsembleClient`. Source: documentation of `ProgressBoard`.
 struct BoardReports: RecipeJudge {
     static let name = "progress: reports are true, and the last one is never left out"
 
@@ -37,7 +37,7 @@ struct BoardReports: RecipeJudge {
             for work in journal.work where work.path == place.path {
                 guard run.scenario.isLasting || work.session == journal.session else { continue }
                 guard let record = run.history.lives(of: place.path + "/" + work.name).last, record.deleted == nil,
-                    record.owner == .none, let report = try? ProgressReport(configurationBytes: record.value),
+                    record.owner == .none, let report = try? ProgressBoard.Report(configurationBytes: record.value),
                     report.state == work.state, report.done == work.done
                 else { return "\(work.name) has \(work.state) with \(work.done) units, and the board does not say so" }
                 if let finding = told(work, at: record.created, run) { return finding }

@@ -44,7 +44,7 @@ final class Program: @unchecked Sendable {
     /// The number of running tasks that must end before the client has finished.
     private var tasks = 0
     /// The memberships that are kept until their session ends.
-    private var kept: [Membership] = []
+    private var kept: [Group.Membership] = []
     /// The signals that end the current calls of `pause(_:)` early.
     private var pauses: [OneShot<Void>] = []
     /// The latest time that the wall clock has shown. The clock may have been set back since.
@@ -224,7 +224,7 @@ final class Program: @unchecked Sendable {
         return try await work()
     }
 
-    func keep(_ member: Membership) { kept.append(member) }
+    func keep(_ member: Group.Membership) { kept.append(member) }
 
     /// Starts work in a separate task, and makes the end of the run wait for it.
     func aside(_ work: @escaping @Sendable () async -> Void) {

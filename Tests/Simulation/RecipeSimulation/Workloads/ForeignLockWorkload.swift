@@ -42,7 +42,9 @@ struct ForeignLockWorkload: Sendable {
 
     /// Waits for the lock and returns the contender's node, or `nil` if there is no parent yet or the session is in
     /// doubt.
-    private func contend(as prefix: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> CreatedNode? {
+    private func contend(as prefix: String, _ client: ZooKeeperClient) async throws(ZooKeeperError) -> ZooKeeperClient
+        .CreatedNode?
+    {
         do {
             let own = try await client.create(place.path + "/" + prefix, mode: .ephemeralSequential)
             while let name = ContenderName(RecipeHistory.name(of: own.path)),

@@ -6,7 +6,7 @@ import Recipes
 /// A monitor has said that a member is not alive.
 struct Suspicion: Sendable {
     let path: String
-    let health: MemberHealth
+    let health: HeartbeatMonitor.Health
     /// The ``ConnectedTime/total`` of the monitor's process at that moment.
     let connected: Int64
     let seenAt: Zxid
@@ -60,7 +60,7 @@ struct HeartbeatWorkload: Sendable {
         }
     }
 
-    private func note(_ changed: [MemberHealth]) {
+    private func note(_ changed: [HeartbeatMonitor.Health]) {
         for health in changed where health.condition != .alive {
             program.journal.suspicions.append(
                 .init(

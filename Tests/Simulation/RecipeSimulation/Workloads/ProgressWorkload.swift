@@ -9,14 +9,14 @@ struct BoardWork: Sendable {
     let name: String
     let session: SessionID
     var done: Int64 = 0
-    var state = ProgressReport.State.running
+    var state = ProgressBoard.Report.State.running
 }
 
 /// What a console has shown.
 struct BoardView: Sendable {
     let path: String
     let follower: SessionID
-    let workers: [WorkerProgress]
+    let workers: [ProgressBoard.Entry]
 }
 
 /// Workers that report, finish and fail, and a console on every client.

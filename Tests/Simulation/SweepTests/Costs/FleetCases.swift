@@ -146,7 +146,7 @@ extension CostCase {
     }
 
     /// Fills a group, and lets one counted client follow it.
-    private static func followedGroup(_ bench: CostBench) async throws -> (group: Group, members: [Membership]) {
+    private static func followedGroup(_ bench: CostBench) async throws -> (group: Group, members: [Group.Membership]) {
         let group = Group(bench.outsider, at: path)
         let members = try await bench.fill { try await group.join(as: $0) }
         try await bench.start(try await bench.clients(1)) { for try await _ in Group($0, at: path).changes {} }

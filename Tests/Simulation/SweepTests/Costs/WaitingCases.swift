@@ -116,8 +116,8 @@ extension CostCase {
         rounds(of: "count-barrier") { _ = try await CountBarrier($0, at: CostBench.path, count: $1).pass() },
         rounds(of: "double-barrier") { try await DoubleBarrier($0, at: CostBench.path, count: $1).together {} },
         publications(of: "publish-text") { "\($0)" },
-        publications(of: "publish-fields") { Coded(["rate": $0]) },
-        publications(of: "publish-history", historyLimit: 10) { Coded(["rate": $0]) },
+        publications(of: "publish-fields") { ["rate": $0] },
+        publications(of: "publish-history", historyLimit: 10) { ["rate": $0] },
         CostCase(name: "ids/steady") { bench in
             let generators = try await generators(bench, paths: 1)
             return try await bench.count(per: 200) {
@@ -145,7 +145,7 @@ extension CostCase {
             let barriers = try await bench.clients(bench.size).map {
                 DoubleBarrier($0, at: CostBench.path, count: bench.size)
             }
-            var members: [DoubleBarrierMember] = []
+            var members: [DoubleBarrier.Member] = []
             for task in barriers.map({ barrier in startTask { try await barrier.enter() } }) {
                 members.append(try await task.value)
             }
@@ -169,7 +169,7 @@ extension CostCase {
     }
 
     /// Counts the traffic of publishers with default options, after a first value that may have begun a history.
-    private static func publications<Value: ConfigurationValue>(
+    private static func publications<Value: Codable & Sendable>(
         of name: String, historyLimit: Int = 0, _ value: @escaping @Sendable (Int) -> Value
     ) -> CostCase {
         CostCase(name: name + "/steady") { bench in

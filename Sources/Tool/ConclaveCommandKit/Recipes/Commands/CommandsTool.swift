@@ -143,9 +143,11 @@ package enum CommandsTool: ToolCommand {
     private static func waitUntilDone(
         _ number: Int32, _ channel: CommandChannel, _ time: Duration?, _ context: ToolContext
     ) async throws -> Int32 {
-        let last = try await withThrowingTaskGroup(of: CommandStatus?.self, returning: CommandStatus?.self) { group in
+        let last = try await withThrowingTaskGroup(
+            of: CommandChannel.Status?.self, returning: CommandChannel.Status?.self
+        ) { group in
             group.addTask {
-                var last: CommandStatus?
+                var last: CommandChannel.Status?
                 for try await status in channel.progress(of: number) {
                     last = status
                     guard context.console.errorsAreTerminal else { continue }
@@ -176,7 +178,7 @@ package enum CommandsTool: ToolCommand {
         throw ToolFailure(line(status), status: ExitCode.notAcquired)
     }
 
-    private static func line(_ status: CommandStatus) -> String {
+    private static func line(_ status: CommandChannel.Status) -> String {
         var text = "command \(status.number): \(status.acknowledged.count) done, \(status.pending.count) to go"
         let names = status.pending.prefix(5).map { $0.client + ($0.isOnline ? "" : " (offline)") }
         if !names.isEmpty { text += ": " + names.joined(separator: ", ") }
@@ -184,7 +186,7 @@ package enum CommandsTool: ToolCommand {
         return text
     }
 
-    private static func show(_ status: CommandStatus, _ arguments: Arguments, _ context: ToolContext) {
+    private static func show(_ status: CommandChannel.Status, _ arguments: Arguments, _ context: ToolContext) {
         let text = String(decoding: status.data, as: UTF8.self)
         guard arguments.has(json) else {
             context.console.line(line(status) + "  " + DataText.preview(status.data))

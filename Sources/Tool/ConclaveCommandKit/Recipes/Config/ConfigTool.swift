@@ -164,7 +164,7 @@ package enum ConfigTool: ToolCommand {
     }
 
     private static func report(
-        _ revision: ConfigurationRevision<[UInt8]>, _ arguments: Arguments, _ context: ToolContext
+        _ revision: SharedConfiguration<[UInt8]>.Revision, _ arguments: Arguments, _ context: ToolContext
     ) {
         if arguments.has(json) {
             show(revision, arguments, context)
@@ -175,7 +175,7 @@ package enum ConfigTool: ToolCommand {
 
     /// - Parameter isLate: whether the revision was recorded only when it was replaced, so that its time is unknown.
     private static func list(
-        _ revision: ConfigurationRevision<[UInt8]>, isLate: Bool, _ arguments: Arguments, _ context: ToolContext
+        _ revision: SharedConfiguration<[UInt8]>.Revision, isLate: Bool, _ arguments: Arguments, _ context: ToolContext
     ) {
         guard !arguments.has(json) else { return show(revision, arguments, context) }
         let time = (isLate ? "before " : "") + DateText.precise(revision.writtenMilliseconds)
@@ -197,7 +197,7 @@ package enum ConfigTool: ToolCommand {
     ///   printed.
     private static func watch(
         _ value: Value, _ seen: inout Seen, _ arguments: Arguments, _ context: ToolContext,
-        _ receive: (ConfigurationRevision<[UInt8]>) async throws -> Bool?
+        _ receive: (SharedConfiguration<[UInt8]>.Revision) async throws -> Bool?
     ) async throws {
         for try await revision in value.updates {
             if let last = seen.last, last == (revision.zxid, revision.writtenMilliseconds) { continue }
@@ -218,7 +218,7 @@ package enum ConfigTool: ToolCommand {
     }
 
     private static func show(
-        _ revision: ConfigurationRevision<[UInt8]>, _ arguments: Arguments, _ context: ToolContext
+        _ revision: SharedConfiguration<[UInt8]>.Revision, _ arguments: Arguments, _ context: ToolContext
     ) {
         guard arguments.has(json) else {
             return context.console.value(revision.value, isLine: arguments.action == "watch")

@@ -23,7 +23,7 @@ struct SettingTrial {
     /// Publishes the bytes if their trial succeeds.
     func publish(
         _ bytes: [UInt8], to value: SettingWriter.Value, expecting expectation: SettingWriter.Value.Expectation
-    ) async throws -> ConfigurationRevision<[UInt8]> {
+    ) async throws -> SharedConfiguration<[UInt8]>.Revision {
         let countdown = Countdown(duration: duration, console: console)
         var hasPassed = false
         do {

@@ -14,7 +14,7 @@ struct SettingWriter {
     let trial: SettingTrial?
     let warn: (String) -> Void
 
-    func replace(with bytes: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
+    func replace(with bytes: [UInt8]) async throws -> SharedConfiguration<[UInt8]>.Revision {
         let old = try await readIfAllowed()
         for warning in try SettingEdit(replacing: old?.bytes ?? [], with: bytes, at: path).warnings { warn(warning) }
         return try await publish(bytes, expecting: expectation)
@@ -22,7 +22,7 @@ struct SettingWriter {
 
     /// Applies a merge patch to the stored value, and starts again if another client writes in between. A trial
     /// fails instead, because its replica has not tried the new result.
-    func merge(_ patch: [UInt8]) async throws -> ConfigurationRevision<[UInt8]> {
+    func merge(_ patch: [UInt8]) async throws -> SharedConfiguration<[UInt8]>.Revision {
         var said: Set<String> = []
         var backoff = ConflictBackoff(on: client.runtime)
         while true {
@@ -48,14 +48,14 @@ struct SettingWriter {
         }
     }
 
-    func rollBack(to version: Int32) async throws -> ConfigurationRevision<[UInt8]> {
+    func rollBack(to version: Int32) async throws -> SharedConfiguration<[UInt8]>.Revision {
         try await value.rollBack(to: version, expecting: expectation)
     }
 
     private var value: Value { Value(client, at: path, options: .init(historyLimit: historyLimit ?? 0)) }
 
     private func publish(_ bytes: [UInt8], expecting expectation: Value.Expectation) async throws
-        -> ConfigurationRevision<[UInt8]>
+        -> SharedConfiguration<[UInt8]>.Revision
     {
         guard let trial else { return try await value.publish(bytes, expecting: expectation) }
         return try await trial.publish(bytes, to: value, expecting: expectation)

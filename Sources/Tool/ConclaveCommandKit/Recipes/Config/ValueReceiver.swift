@@ -34,7 +34,7 @@ struct ValueReceiver: Sendable {
     ///
     /// - Returns: `false` if the command failed.
     /// - Throws: If the file cannot be written, in which case the file is unchanged.
-    func take(_ revision: ConfigurationRevision<[UInt8]>, on client: ZooKeeperClient) async throws -> Bool {
+    func take(_ revision: SharedConfiguration<[UInt8]>.Revision, on client: ZooKeeperClient) async throws -> Bool {
         try await file?.write(revision.value, on: client)
         guard let command else { return true }
         var environment = context.environment

@@ -149,7 +149,7 @@ package enum MembersTool: ToolCommand {
         }
     }
 
-    private static func word(_ condition: MemberHealth.Condition) -> String {
+    private static func word(_ condition: HeartbeatMonitor.Health.Condition) -> String {
         switch condition {
         case .alive: "alive"
         case .suspect: "suspect"

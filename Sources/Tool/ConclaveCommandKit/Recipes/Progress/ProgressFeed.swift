@@ -11,7 +11,7 @@ import Synchronization
 final class ProgressFeed: Sendable {
     private struct State {
         var newest = ProgressLine()
-        var worker: ProgressWorker?
+        var worker: ProgressBoard.Worker?
     }
 
     /// How long the last report may take once the work has ended.
@@ -87,7 +87,7 @@ final class ProgressFeed: Sendable {
         if case let problem?? = isOver.value { throw problem }
     }
 
-    private func attach(_ worker: ProgressWorker?) {
+    private func attach(_ worker: ProgressBoard.Worker?) {
         state.withLock { state in
             state.worker = worker
             if let worker { state.newest.report(to: worker) }
@@ -133,5 +133,5 @@ package struct ProgressLine: Equatable, Sendable {
         text = later.text ?? text
     }
 
-    package func report(to worker: ProgressWorker) { worker.report(done: done, text: text) }
+    package func report(to worker: ProgressBoard.Worker) { worker.report(done: done, text: text) }
 }

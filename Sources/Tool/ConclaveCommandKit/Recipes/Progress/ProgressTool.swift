@@ -60,18 +60,18 @@ package enum ProgressTool: ToolCommand {
         }
     }
 
-    private static func show(_ summary: ProgressSummary, _ arguments: Arguments, _ context: ToolContext) {
+    private static func show(_ summary: ProgressBoard.Summary, _ arguments: Arguments, _ context: ToolContext) {
         if arguments.has(json) { return context.console.line(object(summary).text) }
         for line in lines(summary, style: context.console.style) { context.console.line(line) }
     }
 
     /// Returns a summary line, followed by one row for each worker.
-    package static func lines(_ summary: ProgressSummary, style: Style) -> [String] {
+    package static func lines(_ summary: ProgressBoard.Summary, style: Style) -> [String] {
         guard !summary.workers.isEmpty else { return ["no workers"] }
         var head = fraction(summary.done, summary.total)
         if summary.rate > 0 { head += ", \(DurationText.fixed(summary.rate, places: 1)) a second" }
         if let remaining = summary.remaining, remaining > .zero { head += ", \(DurationText.format(remaining)) to go" }
-        let states: [(WorkerProgress.State, String)] = [
+        let states: [(ProgressBoard.Entry.State, String)] = [
             (.running, "running"), (.finished, "finished"), (.failed, "failed"), (.lost, "lost"),
         ]
         for (state, word) in states where summary.count(state) > 0 { head += ", \(summary.count(state)) \(word)" }
@@ -96,7 +96,7 @@ package enum ProgressTool: ToolCommand {
         return "\(done) of \(total) (\(Int(min(max(percent, 0), 999)))%)"
     }
 
-    private static func object(_ summary: ProgressSummary) -> JSON {
+    private static func object(_ summary: ProgressBoard.Summary) -> JSON {
         let workers = summary.workers.map { worker in
             JSON.object([
                 ("name", .string(worker.name)), ("state", .string("\(worker.state)")),

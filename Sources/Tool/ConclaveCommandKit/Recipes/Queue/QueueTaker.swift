@@ -107,7 +107,8 @@ struct QueueTaker: Sendable {
                     try await (wait == .zero ? queue.tryReceive() : queue.receive(wait)).map(Taken.claimed)
                 }
             } catch let error as ZooKeeperError where [.badArguments, .noAuth, .quotaExceeded].contains(error.code) {
-                return try await (wait == .zero ? queue.tryTake() : queue.take(wait)).map(Taken.removed)
+                return try await (wait == .zero ? queue.shared.tryTake() : queue.shared.take(timeout: wait)).map(
+                    Taken.removed)
             }
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             return nil

@@ -6,77 +6,44 @@ import RecipeLayouts
 import Recipes
 import Synchronization
 
-/// A type-erased FIFO, priority or delay queue, with the operations that the tool needs.
-struct ToolQueue: Sendable {
-    let take: @Sendable (Duration?) async throws -> [UInt8]
-    let tryTake: @Sendable () async throws -> [UInt8]?
-    private(set) var receive: @Sendable (Duration?) async throws -> QueueDelivery<[UInt8]>
-    private(set) var tryReceive: @Sendable () async throws -> QueueDelivery<[UInt8]>?
-    let count: @Sendable () async throws -> Int
-    /// Visits items in queue order, up to a limit, without loading all of them into memory.
-    let forEach: @Sendable (Int, (QueueEntry) -> Void) async throws -> Void
-
-    init(_ queue: DistributedQueue<[UInt8]>) {
-        take = { try await queue.take(timeout: $0) }
-        tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive(timeout: $0) }
-        tryReceive = { try await queue.tryReceive() }
-        count = { try await queue.count() }
-        forEach = { try await queue.forEach(limit: $0, $1) }
-    }
-
-    init(_ queue: PriorityQueue<[UInt8]>) {
-        take = { try await queue.take(timeout: $0) }
-        tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive(timeout: $0) }
-        tryReceive = { try await queue.tryReceive() }
-        count = { try await queue.count() }
-        forEach = { try await queue.forEach(limit: $0, $1) }
-    }
-
-    init(_ queue: DelayQueue<[UInt8]>) {
-        take = { try await queue.take(timeout: $0) }
-        tryTake = { try await queue.tryTake() }
-        receive = { try await queue.receive(timeout: $0) }
-        tryReceive = { try await queue.tryReceive() }
-        count = { try await queue.count() }
-        forEach = { try await queue.forEach(limit: $0, $1) }
-    }
+/// A queue of any form, whose form can be corrected by the items that are claimed from it.
+final class ToolQueue: Sendable {
+    private let settings: QueueForm.Settings
+    private let followsItems: Bool
+    private let current: Mutex<(form: QueueForm, queue: SharedQueue<[UInt8]>)>
 
     /// - Parameter followsItems: whether to change the form if a claimed item shows that it is wrong, as it may be for
     ///   a queue that was empty. That item is then put back, because it may not be due or the most urgent.
     init(_ form: QueueForm, _ settings: QueueForm.Settings, followsItems: Bool) {
-        self = form.queue(settings)
-        guard followsItems else { return }
-        let current = CurrentQueue(form, self)
-        @Sendable func accepts(_ delivery: QueueDelivery<[UInt8]>, claimedAs used: QueueForm) async throws -> Bool {
-            let found = QueueForm.of(items: [delivery.name]).form
-            guard found.strictness > used.strictness else { return true }
-            let queue = found.queue(settings)
-            current.value.withLock { if found.strictness > $0.form.strictness { $0 = (found, queue) } }
-            try await delivery.putBack()
-            return false
-        }
-        receive = { timeout in
-            while true {
-                let (used, queue) = current.value.withLock { $0 }
-                let delivery = try await queue.receive(timeout)
-                if try await accepts(delivery, claimedAs: used) { return delivery }
-            }
-        }
-        tryReceive = {
-            while true {
-                let (used, queue) = current.value.withLock { $0 }
-                guard let delivery = try await queue.tryReceive() else { return nil }
-                if try await accepts(delivery, claimedAs: used) { return delivery }
-            }
+        (self.settings, self.followsItems) = (settings, followsItems)
+        current = Mutex((form, form.queue(settings)))
+    }
+
+    var shared: SharedQueue<[UInt8]> { current.withLock { $0.queue } }
+
+    func receive(_ timeout: Duration?) async throws -> QueueDelivery<[UInt8]> {
+        while true {
+            let (used, queue) = current.withLock { $0 }
+            let delivery = try await queue.receive(timeout: timeout)
+            if try await accepts(delivery, claimedAs: used) { return delivery }
         }
     }
 
-    private final class CurrentQueue: Sendable {
-        let value: Mutex<(form: QueueForm, queue: ToolQueue)>
+    func tryReceive() async throws -> QueueDelivery<[UInt8]>? {
+        while true {
+            let (used, queue) = current.withLock { $0 }
+            guard let delivery = try await queue.tryReceive() else { return nil }
+            if try await accepts(delivery, claimedAs: used) { return delivery }
+        }
+    }
 
-        init(_ form: QueueForm, _ queue: ToolQueue) { value = Mutex((form, queue)) }
+    private func accepts(_ delivery: QueueDelivery<[UInt8]>, claimedAs used: QueueForm) async throws -> Bool {
+        let found = QueueForm.of(items: [delivery.name]).form
+        guard followsItems, found.strictness > used.strictness else { return true }
+        let queue = found.queue(settings)
+        current.withLock { if found.strictness > $0.form.strictness { $0 = (found, queue) } }
+        try await delivery.putBack()
+        return false
     }
 }
 
@@ -184,13 +151,13 @@ enum QueueForm: Equatable {
         }
     }
 
-    func queue(_ settings: Settings) -> ToolQueue {
+    func queue(_ settings: Settings) -> SharedQueue<[UInt8]> {
         let (client, path) = (settings.client, settings.path)
         let (deliveries, identity) = (settings.deliveries, settings.identity)
         return switch self {
-        case .fifo: ToolQueue(DistributedQueue(client, at: path, deliveries: deliveries, identity: identity))
-        case .priority: ToolQueue(PriorityQueue(client, at: path, deliveries: deliveries, identity: identity))
-        case .delay: ToolQueue(DelayQueue(client, at: path, deliveries: deliveries, identity: identity))
+        case .fifo: DistributedQueue(client, at: path, deliveries: deliveries, identity: identity)
+        case .priority: PriorityQueue(client, at: path, deliveries: deliveries, identity: identity)
+        case .delay: DelayQueue(client, at: path, deliveries: deliveries, identity: identity)
         }
     }
 

@@ -7,12 +7,12 @@ import Recipes
 /// The actions of `conclave queue` that show, retry or remove single items.
 extension QueueTool {
     static func list(
-        _ queue: ToolQueue, _ settings: QueueForm.Settings, isDelayed: Bool, asJSON: Bool, _ console: Console
+        _ queue: SharedQueue<[UInt8]>, _ settings: QueueForm.Settings, isDelayed: Bool, asJSON: Bool, _ console: Console
     ) async throws {
         let (now, nodes) = (SystemClock.wallTime().milliseconds, QueueNodes(items: settings.path))
         let isDead = try await origin(of: settings) != nil
         var rows: [[String]] = []
-        try await queue.forEach(settings.limit ?? 1_000) { entry in
+        try await queue.forEach(limit: settings.limit ?? 1_000) { entry in
             let state = ItemState(entry, isDead: isDead, due: isDelayed ? entry.rank : nil, now: now)
             guard !asJSON else { return console.line(object(entry, state).text) }
             let failure = entry.failedMilliseconds.map {

@@ -111,12 +111,8 @@ enum ScheduleActions {
         case "pause": try await Schedule.pause(client, at: path)
         default: try await Schedule.resume(client, at: path)
         }
-        if status.schedulers.isEmpty {
-            if action == "run" {
-                console.errorLine("\(Tool.name) schedule: no scheduler is active; the run will wait for one")
-            }
-        } else if !status.isControlled, action != "resume" {
-            throw ToolFailure("the request was saved, but the active scheduler is an earlier release that ignores it")
+        if status.schedulers.isEmpty, action == "run" {
+            console.errorLine("\(Tool.name) schedule: no scheduler is active; the run will wait for one")
         }
         return ExitCode.success
     }

@@ -18,12 +18,9 @@ struct ScheduleHealth {
     var exitStatus: Int32 { checks.first(where: \.fails)?.exitStatus ?? ExitCode.success }
 
     func text(_ style: Style) -> String {
-        let pause =
-            status.isControlled || status.schedulers.isEmpty
-            ? "paused" : "paused, which an earlier release on duty ignores"
         let words =
             checks.filter(\.fails).map { style.red($0.text) }
-            + (status.pausedMilliseconds == nil ? [] : [style.yellow(pause)])
+            + (status.pausedMilliseconds == nil ? [] : [style.yellow("paused")])
         return words.isEmpty ? style.green("ok") : words.joined(separator: ", ")
     }
 

@@ -122,7 +122,7 @@ package enum ServicesTool: ToolCommand {
             var services = Directory(client, at: arguments.text(base) ?? "/services")
             // A registration that another client has made during the outage is newer, and stays.
             services.replaceableSessions = ownSessions
-            let ending: ServiceRegistration<[String: String]>.Ending
+            let ending: Services<[String: String]>.Registration.Ending
             do {
                 ending = try await services.withRegistration(instance, timeout: timeout) { registration in
                     ownSessions = [client.sessionID]
@@ -144,7 +144,7 @@ package enum ServicesTool: ToolCommand {
     // MARK: - Finding
 
     private static func watch(
-        _ directory: ServiceDirectory<[String: String]>, _ shown: inout Int, _ limit: Int?, _ arguments: Arguments,
+        _ directory: Services<[String: String]>.Directory, _ shown: inout Int, _ limit: Int?, _ arguments: Arguments,
         _ context: ToolContext
     ) async throws {
         for try await instances in directory.updates {
@@ -158,7 +158,7 @@ package enum ServicesTool: ToolCommand {
     }
 
     private static func pick(
-        _ directory: ServiceDirectory<[String: String]>, _ waitLimit: Duration, _ arguments: Arguments,
+        _ directory: Services<[String: String]>.Directory, _ waitLimit: Duration, _ arguments: Arguments,
         _ context: ToolContext
     ) async throws -> Int32 {
         try await directory.ready(timeout: waitLimit)

@@ -23,14 +23,14 @@ struct ClientNotices: ClientInstruments {
 
     func happened(_ event: RecipeEvent) {
         let (path, reason) = (event.path.visible(), event.reason ?? "")
-        if event.recipe == Cleaner.recipeName {
+        if event.label == .cleanup {
             console.errorLine("\(Tool.name): failed in cleanup \(path): \(reason)")
-        } else if event.recipe == "semaphore", event.kind == .failed {
+        } else if event.label == .semaphore, event.kind == .failed {
             console.errorLine("\(Tool.name): semaphore \(path): \(reason)")
-        } else if event.recipe == "queue", event.kind == .failed {
+        } else if event.label == .queue, event.kind == .failed {
             guard lastQueueWarning.value.withLock({ exchange(&$0, with: reason) }) != reason else { return }
             console.errorLine("\(Tool.name): warning: \(event)")
-        } else if event.kind == .runningOut || event.recipe == "configuration" && event.kind == .failed {
+        } else if event.kind == .runningOut || event.label == .configuration && event.kind == .failed {
             console.errorLine("\(Tool.name): warning: \(event)")
         }
     }

@@ -38,7 +38,7 @@ struct ServiceClient: ClientInstruments {
 
     func happened(_ event: RecipeEvent) {
         // The commands report votes and outages in their own words.
-        guard event.recipe != "vote", event.recipe != "recipe" else { return }
+        guard event.label != .vote, event.label != .unnamed else { return }
         switch event.kind {
         case .waiting: say("stands by: another session is on duty")
         case .granted: say("is on duty")

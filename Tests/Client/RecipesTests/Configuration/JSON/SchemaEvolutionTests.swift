@@ -25,7 +25,7 @@ struct SchemaEvolutionTests {
     }
 
     private static func read(_ text: String) throws -> Settings {
-        try ValueCoding.configuration(default: Settings()).value(Array(text.utf8))
+        try ValueCoding.configuration.withDefault(Settings()).value(Array(text.utf8))
     }
 
     private static func update<Value: Codable & Sendable>(
@@ -39,12 +39,12 @@ struct SchemaEvolutionTests {
             decoding: try coding.encode(new, replacing: coding.bytes(old), storedAs: stored, in: "/n"), as: UTF8.self)
     }
 
-    @Test("A missing field takes its default, also in a nested struct and inside Coded")
+    @Test("A missing field takes its default, also in a nested struct and without a conformance")
     func missingFields() throws {
         #expect(try Self.read("{}") == Settings())
         #expect(try Self.read(#"{"rate":5,"primary":{"name":"b"}}"#) == Settings(rate: 5, primary: Host(name: "b")))
-        let coded = try ValueCoding.configuration(default: Coded(Host(name: "a", weight: 7)))
-        #expect(try coded.value(Array(#"{"name":"b"}"#.utf8)).content == Host(name: "b", weight: 7))
+        let coded = try ValueCoding.codableConfiguration.withDefault(Host(name: "a", weight: 7))
+        #expect(try coded.value(Array(#"{"name":"b"}"#.utf8)) == Host(name: "b", weight: 7))
     }
 
     @Test("Dictionaries, lists and the cases of enums gain nothing from the default")
@@ -52,15 +52,15 @@ struct SchemaEvolutionTests {
         let value = try Self.read(#"{"tenants":{},"hosts":[],"mode":{"adaptive":{"target":3}}}"#)
         #expect(value == Settings(tenants: [:], mode: .adaptive(target: 3), hosts: []))
         #expect(try Self.read(#"{"mode":{"fixed":{"rate":9}}}"#).mode == .fixed(rate: 9, burst: 2))
-        let map = try ValueCoding.configuration(default: Coded(["a": 1]))
-        #expect(try map.value(Array(#"{"b":2}"#.utf8)).content == ["b": 2])
+        let map = try ValueCoding.codableConfiguration.withDefault(["a": 1])
+        #expect(try map.value(Array(#"{"b":2}"#.utf8)) == ["b": 2])
     }
 
     @Test("An explicit JSON null decodes as nil, is invalid for a required field, and nil survives a round trip")
     func nulls() throws {
         #expect(try Self.read(#"{"note":null}"#).note == nil)
         #expect(throws: (any Error).self) { try Self.read(#"{"rate":null}"#) }
-        let coding = try ValueCoding.configuration(default: Settings())
+        let coding = try ValueCoding.configuration.withDefault(Settings())
         #expect(try coding.value(coding.bytes(Settings(note: nil))) == Settings(note: nil))
     }
 
@@ -167,7 +167,7 @@ struct SchemaEvolutionTests {
 
     @Test("A configuration draft keeps the unknown fields of a key, unless the key is removed first")
     func drafts() throws {
-        var draft = ConfigurationDraft(content: [:])
+        var draft = ConfigurationSet.Draft(content: [:])
         draft.values["host"] = Array(#"{"name":"a","weight":1,"zone":3}"#.utf8)
         try draft.set("host", to: Host(name: "b"))
         #expect(draft.values["host"] == Array(#"{"name":"b","weight":1,"zone":3}"#.utf8))

@@ -7,7 +7,7 @@ import Testing
 @Suite("Defaults in many types of settings")
 struct SettingTypeTests {
     private static func read<Value: SettingTypes.Setting>(_ text: some StringProtocol, _ fallback: Value) -> String {
-        guard let coding = try? ValueCoding.configuration(default: fallback),
+        guard let coding = try? ValueCoding.configuration.withDefault(fallback),
             let value = try? coding.decodeWithSlips(Array(text.utf8), in: "/n").value,
             let bytes = try? standardJSON(of: value)
         else { return "REFUSED" }
@@ -18,7 +18,7 @@ struct SettingTypeTests {
     private static func update<Value: SettingTypes.Setting>(
         _ stored: String, _ fallback: Value, _ change: (inout Value) -> Void
     ) throws -> (text: String, value: Value) {
-        let (coding, bytes) = (try ValueCoding.configuration(default: fallback), Array(stored.utf8))
+        let (coding, bytes) = (try ValueCoding.configuration.withDefault(fallback), Array(stored.utf8))
         let old = try coding.value(bytes)
         var new = old
         change(&new)

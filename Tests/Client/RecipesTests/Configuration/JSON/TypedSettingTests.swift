@@ -34,7 +34,7 @@ struct TypedSettingTests {
         value: Value?, warning: String?
     ) {
         do {
-            let result = try ValueCoding.configuration(default: fallback).decodeWithSlips(Array(text.utf8), in: "/n")
+            let result = try ValueCoding.configuration.withDefault(fallback).decodeWithSlips(Array(text.utf8), in: "/n")
             return (result.value, result.slips)
         } catch {
             return (nil, error.descriptionForEvents)
@@ -117,7 +117,7 @@ struct TypedSettingTests {
         }
         let stored = Array(
             #"{"list": [\#(sales(0..<4))], "set": [\#(sales(4..<7))], "waits": [1, "7s", 2, "8s"]}"#.utf8)
-        let coding = try ValueCoding.configuration(default: Sales())
+        let coding = try ValueCoding.configuration.withDefault(Sales())
         var random = SeededRandom(seed: 81)
         for _ in 0..<40 {
             let old = try coding.value(stored)

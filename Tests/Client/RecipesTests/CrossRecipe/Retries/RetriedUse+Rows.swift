@@ -159,11 +159,11 @@ extension RetriedUse {
         drawing(.sequentialNodes()), drawing(.blocks(of: 1)),
         adding("SharedCounter") { Int(try await SharedCounter($0, at: $1).add(Int64($2)).after) },
         adding("SharedValue") { client, path, step in
-            try await SharedValue<Coded<Int>>(client, at: path).update { Coded(($0?.content ?? 0) + step) }.value
-                .content
+            try await SharedValue<Int>(client, at: path).update { ($0 ?? 0) + step }.value
+
         },
         adding("LiveConfiguration") { client, path, step in
-            try await LiveConfiguration(client, at: path, default: Coded(0)).update { $0.content += step }.value.content
+            try await LiveConfiguration(client, at: path, default: 0).update { $0 += step }.value
         },
         RetriedUse("SharedConfiguration", keeps: ["/applied/"]) { t in
             let shared = SharedConfiguration<String>(t.client, at: t.path, options: .init(historyLimit: 2))
@@ -299,8 +299,8 @@ extension RetriedUse {
             try await cache.ready()
             return cache.count - 1
         },
-        reading("ServiceDirectory") {
-            let directory = ServiceDirectory<String>($0.client, at: $0.path, limits: CacheLimits())
+        reading("Services.Directory") {
+            let directory = Services<String>.Directory($0.client, at: $0.path, limits: CacheLimits())
             try await directory.ready()
             return directory.instances.count
         },

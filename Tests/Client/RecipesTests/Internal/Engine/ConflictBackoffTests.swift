@@ -18,7 +18,7 @@ struct ConflictBackoffTests {
             case .counter: try await SharedCounter(client, at: path).add(1)
             case .block: try await SequentialIDs(client, at: path, form: .blocks(of: 10)).next()
             case .value: try await SharedValue<Int32>(client, at: path).update { ($0 ?? 0) + 1 }
-            case .fields: try await SharedConfiguration(client, at: path).publish(Coded(["rate": 1]))
+            case .fields: try await SharedConfiguration(client, at: path).publish(["rate": 1])
             case .workerNumber: try await WorkerSlots(client, at: path, count: 1_000).acquire()
             }
         }

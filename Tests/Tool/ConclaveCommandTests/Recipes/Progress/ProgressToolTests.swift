@@ -19,7 +19,7 @@ struct ProgressToolTests {
             let board = ProgressBoard(client, at: "/p")
             try await board.withWorker("a", total: 10) { worker in
                 for line in ["7 loading", "still loading", ""] { ProgressLine(line)?.report(to: worker) }
-                #expect(worker.current == ProgressReport(done: 7, total: 10, text: "still loading"))
+                #expect(worker.current == ProgressBoard.Report(done: 7, total: 10, text: "still loading"))
             }
             let shown = await tool.run("progress", "show", "/p").output
             #expect(shown.hasPrefix("7 of 10 (70%), 1 finished\n") && shown.contains("still loading"))

@@ -21,7 +21,7 @@ nonisolated struct Application: Sendable {
     func asyncShutdown() async throws {}
 }
 nonisolated struct Metrics: Sendable { var leading = false }
-nonisolated struct Limits: Codable, ConfigurationValue { var rate: Int }
+nonisolated struct Limits: Codable { var rate: Int }
 
 nonisolated let app = Application()
 nonisolated let database = Database()

@@ -152,8 +152,7 @@ def passwords(make):
     yield make.password("empty password", "", "", cause="empty")
     yield make.password("backslash at the end of a line", "a\\\nb", "a\nb", ["ab"], cause=r"line \d")
     yield make.password("mail address", "secret", "secret", user="bob@example.org")
-    yield make.password("Latin-1", "päss", "päss", ["p\ufffdss"], encoding="latin-1", cause="UTF-8",
-                        intended=AS_MEANT)
+    yield make.password("Latin-1", "päss", "päss", ["p\ufffdss"], encoding="latin-1", cause="UTF-8")
 
 
 def variables(make, folder):

@@ -114,9 +114,20 @@ def cannot_read(reader, stdin, reason, cell):
     expect(os.strerror(reason).lower().encode() in run.errors.lower(), f"no \"{os.strerror(reason)}\"; {run.said}")
 
 
+def expect_refusal(reader, run, cell):
+    """A reader of lines names UTF-16 as the cause, and stores nothing."""
+    expect(run.status == 1 and b"UTF-16" in run.errors, f"expected status 1 and a message about UTF-16; {run.said}")
+    expect_equal(reader.stored(cell), reader.nothing, "what is published")
+
+
 def reads_file(reader, form, cell):
     prepare(reader, cell)
     data, wanted = sample(reader, cell, form)
+    if "UTF-16" in form and reader.text is not None:
+        with cell.start(reader.line, runs.empty_pipe()) as run:
+            run.write(data)
+            run.end_input()
+            return expect_refusal(reader, run.finish(), cell)
     cell.tool(reader.line, data)
     expect_equal(reader.stored(cell), wanted, "what is published")
 
@@ -188,7 +199,7 @@ def rows():
         cells = [(title, bind(cannot_read, reader, *how)) for title, how in UNREADABLE.items()]
         cells += [(form, bind(reads_file, reader, form)) for form in FORMS]
         cells += [(f"pipe that does not block, {form}", bind(reads_pieces, reader, form))
-                  for form in ("clean", "UTF-8 with BOM, CRLF", "UTF-16 LE, CRLF")]
+                  for form in ("clean", "UTF-8 with BOM, CRLF", *(["UTF-16 LE, CRLF"] if reader.text is None else []))]
         yield reader.line, cells + ([("large", bind(reads_large_file, reader))] if reader.text is None else [])
     for line, before, stored in ARGUMENTS:
         yield line % "BYTES", [("no UTF-8", bind(stores_argument, line, before, stored))]

@@ -8,7 +8,7 @@ import Tracing
 import UnixSignals
 
 /// What is to be done, kept at `/shop/plan`.
-nonisolated struct Plan: Codable, ConfigurationValue { let task: String }
+nonisolated struct Plan: Codable { let task: String }
 
 /// Start several: the elected one carries out the plan, and again whenever a new one is published.
 @main nonisolated struct Worker: Service {

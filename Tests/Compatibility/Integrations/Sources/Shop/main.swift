@@ -4,7 +4,7 @@ import Recipes
 import ServiceLifecycle
 import UnixSignals
 
-nonisolated struct Order: Codable, QueueItem { let id: Int }
+nonisolated struct Order: Codable { let id: Int }
 let logger = Logger(label: "shop")
 try await withEnsembleClient(connectingTo: CommandLine.arguments[1], options: .init(instruments: logger)) { ensemble in
     let settings = try await ConfigurationSetProvider(ConfigurationSet(ensemble, at: "/shop/settings"))

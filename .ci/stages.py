@@ -226,6 +226,8 @@ STAGES = [
     Stage("last-build", "deep", "the optimised build of the last release, from the git history", [
         (f"git cat-file -e {LAST_RELEASE} || {{ echo 'This stage needs the history: git fetch --unshallow'; exit 1; }}; "
          f"mkdir -p {LAST_RELEASE_FOLDER}; git archive {LAST_RELEASE} | tar -x -C {LAST_RELEASE_FOLDER}; "
+         # Both releases' recipes are measured with the same loads.
+         f"cp -r --parents Benchmarks/Kit/Recipes Benchmarks/RecipeLoad {LAST_RELEASE_FOLDER}; "
          "CONCLAVE_BUILD_ONLY=conclave,recipe-load,interop-holder,embedded-replica "
          f".ci/fast-malloc swift build -c release -debug-info-format none --package-path {LAST_RELEASE_FOLDER}"),
     ]),

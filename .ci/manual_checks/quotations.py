@@ -60,8 +60,8 @@ def check_names(root: Path) -> list[str]:
     complaints = []
     for page in [root / "README.md", *markdown.files(root / "docs")]:
         declared_in_examples = re.findall(r"^(?:struct|actor) (\w+)", page.read_text(encoding="utf-8"), re.MULTILINE)
-        # In the table of other libraries' names, only the last column is Conclave's.
-        own_cells = {number: row[-1] for number, row in rows(page, "Curator")}
+        # In the tables of other libraries' names and of former names, only the last column has today's.
+        own_cells = {number: row[-1] for heading in ("Curator", "Instead of") for number, row in rows(page, heading)}
         complaints += [
             f"{page.relative_to(root)}:{number}: neither the code nor FOREIGN_NAMES has the name {name}"
             for number, line in enumerate(markdown.prose(page), 1)

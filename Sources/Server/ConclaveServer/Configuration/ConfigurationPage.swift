@@ -83,8 +83,7 @@ package enum ConfigurationPage {
         "| quotes around a value, or a trailing comment | They are removed, with a warning. |",
         "| quotes or a comment in `dataDir` | If Apache's server has created a folder whose name includes "
             + "them, that folder is used. |",
-        "| UTF-8 with or without a byte order mark; any kind of line end | All are read. |",
-        "| a key or value that is not UTF-8 | The server does not start, and names the line. Comment lines may hold any bytes. |",
+        "| a key or value that is not UTF-8 | The server does not start. |",
         "| an invalid value | The server does not start. For a key that Apache reads as a Java property, such as `snapCount`, it "
             + "warns and uses the default instead, even if quotes or a comment make the value invalid. |",
         "| a misspelt key or an invalid value, where the table says *protects* | The server "

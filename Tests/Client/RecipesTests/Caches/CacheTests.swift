@@ -15,7 +15,7 @@ struct CacheTests {
         _ changes: inout some AsyncIteratorProtocol<CacheChange, ZooKeeperError>,
         until isExpected: (CacheChange) -> Bool
     ) async throws {
-        while let change = try await changes.next() {
+        while let change = try await changes.next(isolation: #isolation) {
             if isExpected(change) { return }
         }
         Issue.record("the changes have ended")

@@ -15,7 +15,7 @@ struct GroupTests {
         _ changes: inout some AsyncIteratorProtocol<Group.Change, ZooKeeperError>, until names: [String]
     ) async throws -> Group.Change {
         while true {
-            let change = try #require(try await changes.next())
+            let change = try #require(try await changes.next(isolation: #isolation))
             if change.members.map(\.name) == names { return change }
         }
     }
@@ -201,7 +201,7 @@ struct GroupTests {
                 try await member.beat()
                 // A second member causes the next change, which would also contain any reported heartbeat.
                 let other = try await group.join(as: "b")
-                let seen = try #require(try await changes.next())
+                let seen = try #require(try await changes.next(isolation: #isolation))
                 #expect(seen.joined.map(\.name) == ["b"] && seen.changed.isEmpty)
                 await other.leave()
             }

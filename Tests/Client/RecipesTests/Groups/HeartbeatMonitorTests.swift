@@ -13,7 +13,7 @@ struct HeartbeatMonitorTests {
         _ reports: inout some AsyncIteratorProtocol<HeartbeatMonitor.Report, ZooKeeperError>, about name: String
     ) async throws -> HeartbeatMonitor.Health {
         while true {
-            let report = try #require(try await reports.next())
+            let report = try #require(try await reports.next(isolation: #isolation))
             if let health = report.changed.first(where: { $0.name == name }) { return health }
         }
     }

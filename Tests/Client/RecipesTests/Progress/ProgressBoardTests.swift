@@ -13,7 +13,7 @@ struct ProgressBoardTests {
         until isRight: (ProgressBoard.Summary) -> Bool
     ) async throws -> ProgressBoard.Summary {
         while true {
-            let summary = try #require(try await summaries.next())
+            let summary = try #require(try await summaries.next(isolation: #isolation))
             if isRight(summary) { return summary }
         }
     }

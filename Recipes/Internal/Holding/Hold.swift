@@ -152,7 +152,7 @@ package final class Hold: Sendable {
     ///
     /// - Parameter ownWatch: a watch that the contender has already set on the first node, if any.
     func begin(ownWatch: Watch?) {
-        recipeTrace?.record(.granted, since: recipeTrace?.start, token: token, to: client)
+        recipeTrace?.record(.granted, since: recipeTrace?.start, token: token.rawValue, to: client)
         HoldRegistry.shared.insert(self)
         monitors.observeWindow(of: client) { [self] end in
             startMonitor { [self] in lose(end == .lapsed ? .windowLapsed : .sessionOver) }
@@ -207,9 +207,9 @@ package final class Hold: Sendable {
         HoldRegistry.shared.remove(self)
         defer { if !isRemoving { notifier?.waiter?.leave(.unknown) } }
         switch how {
-        case .released: recipeTrace?.record(.released, since: start, token: token, to: client)
+        case .released: recipeTrace?.record(.released, since: start, token: token.rawValue, to: client)
         case .lost(let loss):
-            recipeTrace?.record(.lost, since: start, token: token, reason: loss.description, to: client)
+            recipeTrace?.record(.lost, since: start, token: token.rawValue, reason: loss.description, to: client)
             scopes.interruption.fire(())
         }
         return true

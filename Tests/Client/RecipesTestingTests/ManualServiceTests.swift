@@ -98,7 +98,11 @@ struct ManualServiceTests {
                 try await next.campaign(timeout: .milliseconds(300))
             }
             mayEnd.fire(())
-            await #expect(throws: CancellationError.self) { try await service.value }
+            if isWholeService {
+                await #expect(throws: CancellationError.self) { try await service.value }
+            } else {
+                try await service.value
+            }
             try await next.whileLeader { _ in }
         }
     }

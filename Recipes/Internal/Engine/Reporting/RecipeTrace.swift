@@ -18,7 +18,7 @@ struct RecipeTrace: Sendable {
     }
 
     func record(
-        _ kind: RecipeEvent.Kind, since moment: Instant? = nil, token: FencingToken? = nil, reason: String? = nil,
+        _ kind: RecipeEvent.Kind, since moment: Instant? = nil, token: UInt64? = nil, reason: String? = nil,
         to client: ZooKeeperClient
     ) {
         // A hold that ends because the program closes its client is no reason for a line on standard error.
@@ -26,6 +26,6 @@ struct RecipeTrace: Sendable {
         client.tell(
             RecipeEvent(
                 kind, of: recipe, at: path, after: moment.map { client.runtime.now.duration(since: $0) },
-                token: token?.rawValue, reason: reason))
+                token: token, reason: reason))
     }
 }

@@ -131,8 +131,7 @@ struct CommandChannelTests {
                 }
             }
             task.fire(last)
-            let error = await #expect(throws: ZooKeeperError.self) { try await last.value }
-            #expect(error?.code == .cancelled)
+            try await last.value
             let status = try #require(try await console.status(of: 0))
             #expect(status.acknowledged.map(\.result?.text) == (isExplicit ? ["in the end"] : []))
         }

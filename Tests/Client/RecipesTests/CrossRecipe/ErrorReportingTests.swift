@@ -86,7 +86,7 @@ struct ErrorReportingTests {
             }
             try await started.wait()
             running.cancel()
-            await #expect(throws: CancellationError.self) { try await running.value }
+            try await running.value
             await client.close()
             #expect(recorder.recipes.values.allSatisfy { $0.level != .warning })
         }

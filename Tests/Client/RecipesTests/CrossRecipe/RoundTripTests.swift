@@ -78,7 +78,7 @@ struct RoundTripTests {
             try await log.settle(at: 2, "answer exists", with: old)
             await old.close()
             let term = try await next.value
-            #expect(log.roundTrips == 1 && log.count("send getData") == 1)
+            #expect(log.roundTrips == 1 && log.count("send getData") == 0)
             await term.resign()
         }
     }

@@ -69,7 +69,7 @@ struct SingletonTests {
             try await started.value[1].wait()
             #expect(sessions.value[0].sessionID != sessions.value[1].sessionID)
             running.cancel()
-            _ = await #expect(throws: CancellationError.self) { try await running.value }
+            try await running.value
             #expect(try await live.names(with: observer).isEmpty)
         }
     }

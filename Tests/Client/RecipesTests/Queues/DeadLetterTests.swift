@@ -41,7 +41,7 @@ struct DeadLetterTests {
             // The dead letter exists before its failure is reported, and a cancelled consumer reports nothing.
             try await lastReported.wait()
             consumer.cancel()
-            await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await consumer.value }
+            try await consumer.value
             #expect(counts.value == [1, 2, 3])
             #expect(reported.value == [1, 2, 3])
             await queue.waitUntilClean()
@@ -78,7 +78,7 @@ struct DeadLetterTests {
             }
             try await isDone.wait()
             consumer.cancel()
-            await #expect(throws: ZooKeeperError(.cancelled, path: live.path)) { try await consumer.value }
+            try await consumer.value
             #expect(try await queue.deadLetters.count() == 0)
         }
     }

@@ -119,15 +119,12 @@ package enum CommandsTool: ToolCommand {
                 return CommandOutcome("printed")
             }
         }
-        do {
-            try await withTaskCancellationHandler {
-                try await task.value
-            } onCancel: {
-                task.cancel()
-            }
-        } catch {
-            guard await counter.count == limit else { throw error }
+        try await withTaskCancellationHandler {
+            try await task.value
+        } onCancel: {
+            task.cancel()
         }
+        guard await counter.count == limit else { throw ZooKeeperError(.cancelled, path: channel.path) }
     }
 
     private actor Counter {

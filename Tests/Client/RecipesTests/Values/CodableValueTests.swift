@@ -69,7 +69,7 @@ struct CodableValueTests {
         func configurationBytes() -> [UInt8] { bytes }
     }
 
-    @Test("A type with its own conversions need not be Codable")
+    @Test("A type with its own conversions need not be Codable", .alsoOnSockets)
     func opaque() async throws {
         try await Live.run { live in
             let (client, value) = (try await live.connect(), Opaque(queueBytes: [0, 9]))

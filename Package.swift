@@ -51,14 +51,13 @@ let package = Package(
         pure("Sources/Tool/ConclaveArguments", uses: "Core"),
         pure("Sources/Base/RecipeLayouts", uses: "Core"),
         pure("Sources/Base/ConclaveIdentity", uses: "Core"),
-        pure("Sources/Server/ConclaveServerCore", uses: "Core Identity Wire"),
-        pure("Sources/Server/ConclaveTree", uses: "Core Identity ServerCore Wire", exclude: ["README.md"]),
-        pure("Sources/Server/ConclaveStorage", uses: "Core ServerCore Wire", exclude: ["README.md"]),
+        pure("Sources/Server/ConclaveTree", uses: "Core Identity Storage Wire", exclude: ["README.md"]),
+        pure("Sources/Server/ConclaveStorage", uses: "Core Wire", exclude: ["README.md"]),
         pure("Sources/Client/ConclaveSession", uses: "Core Identity Wire"),
-        pure("Sources/Server/ConclaveConsensus", uses: "Core ServerCore Wire", exclude: ["README.md"]),
-        pure("Sources/Server/ConclaveReplica", uses: "Consensus Core Identity ServerCore Storage Tree Wire"),
-        pure("Sources/Server/ConclaveBackup", uses: "Core RecipeLayouts Replica ServerCore Storage Tree Wire"),
-        pure("Sources/Server/ConclaveStartup", uses: "Backup Consensus Core Replica ServerCore Storage Tree"),
+        pure("Sources/Server/ConclaveConsensus", uses: "Core Storage Wire", exclude: ["README.md"]),
+        pure("Sources/Server/ConclaveReplica", uses: "Consensus Core Identity Storage Tree Wire"),
+        pure("Sources/Server/ConclaveBackup", uses: "Core RecipeLayouts Replica Storage Tree Wire"),
+        pure("Sources/Server/ConclaveStartup", uses: "Backup Consensus Core Replica Storage Tree"),
 
         // I/O modules: threads, sockets, files and clocks.
         library("Sources/Platform/ConclaveLibC"),
@@ -72,44 +71,43 @@ let package = Package(
         .target(name: "CConclaveConsole", path: "Sources/Server/CConclaveConsole", exclude: ["Page"]),
         library(
             "Sources/Server/ConclaveAdmin",
-            uses: "CConclaveConsole Consensus Core Identity RecipeLayouts Replica ServerCore Storage System TLS "
-                + "Transport Tree Wire"),
+            uses: "CConclaveConsole Consensus Core Identity RecipeLayouts Replica Storage System TLS Transport Tree "
+                + "Wire"),
         library(
             "Sources/Server/ConclaveServer",
-            uses: "Admin Consensus Core Identity Kerberos Replica ServerCore Startup Storage System TLS Transport "
-                + "Tree Wire"),
+            uses: "Admin Consensus Core Identity Kerberos Replica Startup Storage System TLS Transport Tree Wire"),
 
         // The recipes and the tool.
         library("Recipes", uses: "Client Core RecipeLayouts System", exclude: ["README.md"]),
         library(
             "Sources/Client/RecipesEmbedded",
-            uses: "Client Consensus Core Recipes Server ServerCore Session System Wire"),
+            uses: "Client Consensus Core Recipes Server Session Storage System Wire"),
         program("Sources/Examples/EmbeddedService", named: "embedded-service", uses: "RecipesEmbedded"),
         library("Sources/Client/RecipesTesting", uses: "Client Core Server Session System"),
         library("Sources/Tool/ConclaveMirror", uses: "Client Core Recipes"),
         library(
             "Sources/Tool/ConclaveCommandKit",
-            uses: "Admin Arguments Backup Client Core Identity LibC Mirror RecipeLayouts Recipes Replica Server "
-                + "ServerCore Session Startup Storage System TLS Transport Wire"),
+            uses: "Admin Arguments Backup Client Consensus Core Identity LibC Mirror RecipeLayouts Recipes Replica "
+                + "Server Session Startup Storage System TLS Transport Wire"),
         program("Sources/Tool/ConclaveCommand", named: "conclave", uses: "CommandKit"),
 
         // Benchmarks.
         library(
-            "Benchmarks/Kit", named: "BenchmarkKit", uses: "Client Core Identity Recipes ServerCore System TLS Wire"),
-        program("Benchmarks/Load", named: "conclave-load", uses: "Arguments BenchmarkKit Core ServerCore System"),
+            "Benchmarks/Kit", named: "BenchmarkKit", uses: "Client Core Identity Recipes System TLS Wire"),
+        program("Benchmarks/Load", named: "conclave-load", uses: "Arguments BenchmarkKit Core System"),
         program("Benchmarks/RecipeLoad", named: "recipe-load", uses: "Arguments BenchmarkKit Client"),
         program(
             "Benchmarks/Bench", named: "conclave-bench",
-            uses: "Arguments BenchmarkKit Client CommandKit Core ServerCore System"),
+            uses: "Arguments BenchmarkKit Client CommandKit Core System"),
         program(
             "Benchmarks/Micro", named: "MicroBenchmarks",
-            uses: "Arguments BenchmarkKit CBenchmarkCounting Consensus Core LibC Recipes Replica ServerCore Session "
-                + "Storage System Tree Wire", exclude: ["thresholds.txt"]),
+            uses: "Arguments BenchmarkKit CBenchmarkCounting Consensus Core LibC Recipes Replica Session Storage "
+                + "System Tree Wire", exclude: ["thresholds.txt"]),
         .target(name: "CBenchmarkCounting", path: "Benchmarks/Counting"),
 
         // Tests, and what they share.
         pure("Tests/Simulation/ConclaveSimulator", uses: "Core", exclude: ["README.md"]),
-        library("Tests/Support/WireFixtures", uses: "Core ServerCore Wire"),
+        library("Tests/Support/WireFixtures", uses: "Core Storage Wire"),
         library("Tests/Support/TestLanes", uses: "LibC System"),
         library("Tests/Support/TestFixtures", uses: "CConclavePlatform Client Core LibC Server System TestLanes Wire"),
         library(
@@ -117,15 +115,15 @@ let package = Package(
             uses: "Client Core LibC Replica Server Session Simulator Storage System TestLanes Tree Wire"),
         library("Tests/Support/TransportFixtures", uses: "TestLanes Transport"),
         library("Tests/Support/ToolFixtures", uses: "CommandKit"),
-        tests("Tests/Base/ConclaveCoreTests", uses: "Core ServerCore"),
-        tests("Tests/Base/ConclaveWireTests", uses: "Core ServerCore Wire WireFixtures"),
-        tests("Tests/Server/ConclaveTreeTests", uses: "Core ServerCore Tree WireFixtures"),
-        tests("Tests/Server/ConclaveStorageTests", uses: "Core ServerCore Simulator Storage TestLanes Wire"),
+        tests("Tests/Base/ConclaveCoreTests", uses: "Core"),
+        tests("Tests/Base/ConclaveWireTests", uses: "Consensus Core Storage Wire WireFixtures"),
+        tests("Tests/Server/ConclaveTreeTests", uses: "Core Storage Tree WireFixtures"),
+        tests("Tests/Server/ConclaveStorageTests", uses: "Core Simulator Storage TestLanes Wire"),
         tests("Tests/Client/ConclaveSessionTests", uses: "Core Identity Session Wire WireFixtures"),
-        tests("Tests/Server/ConclaveConsensusTests", uses: "Consensus Core ServerCore TestLanes Wire"),
+        tests("Tests/Server/ConclaveConsensusTests", uses: "Consensus Core Storage TestLanes Wire"),
         tests(
             "Tests/Server/ConclaveReplicaTests",
-            uses: "Backup Consensus Core Identity Replica ServerCore Simulator Startup Storage TestLanes Tree Wire"),
+            uses: "Backup Consensus Core Identity Replica Simulator Startup Storage TestLanes Tree Wire"),
         tests("Tests/Platform/ConclaveSystemTests", uses: "Core System TestLanes"),
         tests("Tests/Platform/ConclaveTransportTests", uses: "Core System TestLanes Transport TransportFixtures"),
         tests(
@@ -133,12 +131,12 @@ let package = Package(
             uses: "Client Core Server System TestFixtures TestLanes Transport VirtualTime Wire WireFixtures"),
         tests(
             "Tests/Server/ConclaveServerTests",
-            uses: "Admin Client Consensus Core LibC RecipeLayouts Recipes Replica Server ServerCore System "
-                + "TestFixtures TestLanes Transport Tree Wire"),
+            uses: "Admin Client Consensus Core LibC RecipeLayouts Recipes Replica Server Storage System TestFixtures "
+                + "TestLanes Transport Tree Wire"),
         tests(
             "Tests/Platform/SecurityTests",
-            uses: "Admin Client CommandKit Consensus Core Identity Kerberos Replica Server ServerCore System "
-                + "TestFixtures TestLanes TLS ToolFixtures Transport TransportFixtures Tree Wire"),
+            uses: "Admin Client CommandKit Consensus Core Identity Kerberos Replica Server System TestFixtures "
+                + "TestLanes TLS ToolFixtures Transport TransportFixtures Tree Wire"),
         tests(
             "Tests/Client/RecipesTests",
             uses: "Client Core RecipeLayouts Recipes Server System TestFixtures TestLanes VirtualTime Wire "
@@ -156,12 +154,12 @@ let package = Package(
                 + "TestLanes ToolFixtures"),
         pure(
             "Tests/Simulation/ClusterSimulation",
-            uses: "Backup Consensus Core Identity Replica ServerCore Session Simulator Startup Storage Tree Wire",
+            uses: "Backup Consensus Core Identity Replica Session Simulator Startup Storage Tree Wire",
             exclude: ["Enumeration/README.md", "Exploration/README.md", "Specification/README.md"]),
         library(
             "Tests/Simulation/RecipeSimulation",
-            uses: "Client ClusterSimulation Core Mirror RecipeLayouts Recipes Replica ServerCore Session Simulator "
-                + "Storage System Tree Wire", exclude: ["README.md"]),
+            uses: "Client ClusterSimulation Core Mirror RecipeLayouts Recipes Replica Session Simulator Storage "
+                + "System Tree Wire", exclude: ["README.md"]),
         program(
             "Tests/Simulation/Simulate", named: "simulate",
             uses: "Arguments ClusterSimulation RecipeSimulation Simulator"),
@@ -171,11 +169,10 @@ let package = Package(
                 + "Simulator TestLanes VirtualTime Wire"),
         tests(
             "Tests/Simulation/SimulationTests",
-            uses: "ClusterSimulation Core RecipeSimulation ServerCore Simulator TestLanes Wire"),
+            uses: "ClusterSimulation Consensus Core RecipeSimulation Simulator TestLanes Wire"),
         tests(
             "Tests/Tool/BenchmarkTests",
-            uses: "Arguments BenchmarkKit conclave-bench Core Server ServerCore System TestLanes TLS Wire "
-                + "WireFixtures"),
+            uses: "Arguments BenchmarkKit conclave-bench Core Server System TestLanes TLS Wire WireFixtures"),
         program("Tests/Interop/swift", named: "interop-holder", uses: "Recipes"),
         program("Tests/Interop/services/LockHolder", named: "lock-holder", uses: "LibC Recipes"),
         program("Tests/Interop/services/FirstService", named: "first-service", uses: "Recipes"),

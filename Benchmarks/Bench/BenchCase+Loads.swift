@@ -1,6 +1,5 @@
 import BenchmarkKit
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSystem
 
 /// Raw requests: every workload of the catalogue.

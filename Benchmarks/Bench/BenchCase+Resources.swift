@@ -1,6 +1,5 @@
 import BenchmarkKit
 import ConclaveCore
-import ConclaveServerCore
 import Foundation
 
 /// The memory that nodes and watches take in a server, and the cost of idle sessions. Each case uses a fresh server, so

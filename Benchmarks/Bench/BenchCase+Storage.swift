@@ -1,6 +1,5 @@
 import BenchmarkKit
 import ConclaveCore
-import ConclaveServerCore
 import Foundation
 
 /// Cases that measure how many bytes a write leaves on the disk.

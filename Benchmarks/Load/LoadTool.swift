@@ -1,7 +1,6 @@
 import BenchmarkKit
 import ConclaveArguments
 import ConclaveCore
-import ConclaveServerCore
 import Foundation
 
 /// `conclave-load`: drives any server that speaks ZooKeeper's client protocol.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// The tree with many nodes under one parent: memory, loading, finding, applying, snapshots.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSystem
 
 /// Fills a server with nodes of 100 bytes, 1,000 below each parent.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The result of one run.
 package struct Measurement: Sendable {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSystem
 import ConclaveWire
 

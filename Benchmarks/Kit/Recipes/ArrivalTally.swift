@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Schedules the requests of an open-loop load, and counts their outcomes. Times count from the first arrival.
 package struct ArrivalTally: Sendable {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Decides which runs of a body count towards a rate, when several contenders run it repeatedly.
 ///

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The leader of three servers, with scripted answers from its two followers.
 private struct SampleLeader {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// A recovery target that only counts the replayed transactions.

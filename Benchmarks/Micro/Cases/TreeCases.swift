@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// A tree with a thousand nodes of 100 bytes below `/bench`.

@@ -1,6 +1,6 @@
 public import ConclaveClient
+public import ConclaveConsensus
 import ConclaveCore
-public import ConclaveServerCore
 
 /// The optional settings of `withEmbeddedEnsemble`.
 public struct EmbeddedEnsembleOptions: Sendable {

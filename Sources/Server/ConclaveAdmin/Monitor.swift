@@ -1,7 +1,7 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTransport

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Tracks the transactions that a server has queued for its log and that the disk has not synced yet.
 ///

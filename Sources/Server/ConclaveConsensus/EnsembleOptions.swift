@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The settings that govern a server's part in an ensemble. The defaults are the ones that the server ships with.
 package struct EnsembleOptions: Sendable {

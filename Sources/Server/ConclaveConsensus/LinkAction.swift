@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The ports on which servers connect to each other.
 package enum PeerPort: Equatable, Sendable {

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// An input to ``ReplicaMachine``. Received bytes, which are borrowed, and client events have separate entry points.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// The actions that ``ReplicaMachine`` asks its driver to perform, in the order of these properties. A driver reuses

@@ -2,7 +2,6 @@ import ConclaveBackup
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveStorage
 import ConclaveTree
 

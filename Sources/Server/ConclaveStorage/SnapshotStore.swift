@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Writes, verifies and purges snapshots, and reads logs for other servers. It is all that the background thread gets,
 /// so that thread cannot append, truncate or change an epoch.

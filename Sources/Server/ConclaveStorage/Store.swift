@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// One server's open logs, snapshots and epoch files, in Apache ZooKeeper's formats. Only ``Recovery`` creates a store.
 ///

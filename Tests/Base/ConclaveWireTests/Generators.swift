@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Random values of everything that travels or is stored. Not all of them make sense; all of them can be written.

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Foundation
 
 /// Messages and files captured from the reference; see `Tests/Vectors/README.md`.

@@ -1,5 +1,5 @@
 import ConclaveIdentity
-import ConclaveServerCore
+import ConclaveServer
 import TestLanes
 import Testing
 

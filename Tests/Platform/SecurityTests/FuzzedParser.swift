@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveServer
 
 @testable import ConclaveAdmin
 @testable import ConclaveIdentity

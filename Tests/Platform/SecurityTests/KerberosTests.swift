@@ -1,6 +1,6 @@
 import ConclaveIdentity
 import ConclaveKerberos
-import ConclaveServerCore
+import ConclaveServer
 import TestLanes
 import Testing
 

@@ -17,6 +17,6 @@ extension SourceTree {
     static let pureModules = [
         "ConclaveCore", "ConclaveWire", "ConclaveTree", "ConclaveConsensus", "ConclaveStorage", "ConclaveSession",
         "ConclaveReplica", "ConclaveIdentity", "RecipeLayouts", "ConclaveBackup", "ConclaveStartup",
-        "ConclaveArguments", "ConclaveServerCore",
+        "ConclaveArguments",
     ]
 }

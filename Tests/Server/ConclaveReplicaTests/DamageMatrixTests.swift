@@ -1,6 +1,6 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import Foundation
 import TestLanes
 import Testing

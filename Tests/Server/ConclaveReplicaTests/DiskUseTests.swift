@@ -1,7 +1,7 @@
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveWire
 import TestLanes
 import Testing

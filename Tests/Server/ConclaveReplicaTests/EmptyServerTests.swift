@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import Testing
 
 /// A new history begins only when every voter has been heard, unless the operator has named the founders.

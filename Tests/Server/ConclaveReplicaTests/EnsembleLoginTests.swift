@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveWire
 import TestLanes
 import Testing

@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import Testing
 
 /// Servers that are elected and never get to lead. Server 3 wins wherever the histories are equal.

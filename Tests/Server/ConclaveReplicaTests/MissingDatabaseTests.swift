@@ -1,6 +1,6 @@
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// Servers without a database, which `db.autocreate=false` prevents from creating an empty one.

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 import Testing
 

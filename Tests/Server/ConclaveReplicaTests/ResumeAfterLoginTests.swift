@@ -1,6 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveServerCore
 import ConclaveTree
 import ConclaveWire
 import Testing

@@ -1,6 +1,6 @@
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 import Testing
 

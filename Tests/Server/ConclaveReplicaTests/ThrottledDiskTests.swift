@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import TestLanes
 import Testing
 

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import TestLanes

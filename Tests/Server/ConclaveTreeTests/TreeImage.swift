@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// Everything that can be seen of a tree, as one value that can be compared.

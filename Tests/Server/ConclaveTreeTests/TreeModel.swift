@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// The rules of the tree once more, in the plainest form: a dictionary of paths.

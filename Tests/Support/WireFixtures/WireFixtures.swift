@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 // Encodings that only fake servers and tests need, and that the product therefore lacks.

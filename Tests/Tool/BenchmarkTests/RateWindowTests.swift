@@ -1,6 +1,5 @@
 import BenchmarkKit
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 @Suite("Counting the rate of a recipe")

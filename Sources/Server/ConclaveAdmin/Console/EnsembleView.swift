@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// The console's overview of the ensemble. It discloses no more than `srvr`, the metrics and the member list in

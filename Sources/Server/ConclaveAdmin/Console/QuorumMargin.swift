@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Whether an ensemble survives the failure of one more server.
 struct QuorumMargin: Equatable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// The details of a session that a caller is allowed to see. Searching and sorting use only these fields, so they

@@ -1,6 +1,5 @@
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 
 /// A server metric, which can be formatted for `mntr` and for Prometheus.
 struct Metric {

@@ -2,7 +2,6 @@ import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSystem
 import ConclaveTLS
 import ConclaveTree

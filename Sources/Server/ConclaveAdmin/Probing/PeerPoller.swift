@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTransport
 
 /// Polls the other servers with `srvr` while a user has the console open. A follower has no other way to learn their

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTransport
 
 /// Polls the other servers for their client connections while a user has the console's sessions view open.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Creates a server's data directory during a restore, so that the server finds either all of the data or none.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// An action that ``ElectionMachine`` asks its caller to perform.
 package enum ElectionAction: Equatable, Sendable {

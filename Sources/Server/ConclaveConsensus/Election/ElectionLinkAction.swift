@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What the election links ask of the driver.
 package enum ElectionLinkAction: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Checks that peers are alive with pulses (heartbeats on the election port), and logs which peers are unreachable.
 extension ElectionLinks {

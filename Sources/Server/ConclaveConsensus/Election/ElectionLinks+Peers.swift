@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Dials peers, decides which connection to keep for each, and decodes the incoming messages.

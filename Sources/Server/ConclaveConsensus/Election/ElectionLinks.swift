@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// The connections between the election ports: one for each pair of servers, dialled by the one with the greater id.

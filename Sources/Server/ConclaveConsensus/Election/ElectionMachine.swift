@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Finds out who leads: fast leader election as one server of the ensemble sees it.
 ///

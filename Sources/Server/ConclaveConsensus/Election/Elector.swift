@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A server's complete election logic: the votes and the connections that carry them.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The history descriptions (greetings) that this server and the other listed servers attach to their votes.
 struct Greetings: Sendable {

@@ -1,5 +1,3 @@
-import ConclaveServerCore
-
 extension MemberSettings {
     /// Describes each setting in which another server differs noticeably from this one, together with the effect.
     func differences(to other: MemberSettings) -> [String] {

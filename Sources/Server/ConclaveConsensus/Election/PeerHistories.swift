@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What a server that cannot trust its own data has learned from votes about its peers' histories. It is reset when the
 /// server begins to serve.

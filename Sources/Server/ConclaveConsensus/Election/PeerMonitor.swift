@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Tracks the listed servers' settings, round-trip times, delays and liveness through pulses, which are heartbeats on
 /// the election port.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A candidate for leader, with the log position by which candidates are ranked.
 package struct Vote: Equatable, Sendable {

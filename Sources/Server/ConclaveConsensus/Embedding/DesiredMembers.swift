@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The members that the application has passed to one replica of an embedded ensemble.
 ///

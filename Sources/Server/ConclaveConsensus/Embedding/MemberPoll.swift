@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Asks replicas of an embedded ensemble for their ``MemberReport``, and keeps the latest answers.

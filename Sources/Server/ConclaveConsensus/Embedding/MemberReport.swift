@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// What a server of an embedded ensemble says about its members, in the question and in the answer of a ``MemberPoll``.

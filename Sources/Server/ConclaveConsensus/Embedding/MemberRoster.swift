@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What a replica of an embedded ensemble stores about the members: the list in force, a proposed list, and its own id.
 ///

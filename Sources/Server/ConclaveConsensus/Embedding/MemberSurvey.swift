@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Decides, from the answers to a ``MemberPoll``, what a server of an embedded ensemble does about its members.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A learner's side of agreeing on the epoch: what it has promised before, and what its leader offers.
 struct EpochDiscovery: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// An action that ``LearnerMachine`` asks its caller to perform, in order.
 ///

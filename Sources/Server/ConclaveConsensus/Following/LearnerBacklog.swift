@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Tracks the transactions that a learner has received and not yet committed, synced or acknowledged.
 ///

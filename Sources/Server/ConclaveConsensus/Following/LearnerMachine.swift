@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A follower's or observer's side of the quorum port, from dialling its leader to losing it.
 ///

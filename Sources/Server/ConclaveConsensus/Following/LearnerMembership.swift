@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The configurations that a learner knows of: in force, announced and proposed. Without `reconfigEnabled` none
 /// changes.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
 /// synchronises.

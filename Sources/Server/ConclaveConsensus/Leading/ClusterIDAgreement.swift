@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The leader's part in agreeing on a cluster id, and in telling learners how their history relates to its
 /// own.

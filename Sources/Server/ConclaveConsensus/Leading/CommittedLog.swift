@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The newest committed transactions, kept in memory to bring reconnecting learners up to date.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The leader's state for one learner's connection: its protocol stage, acknowledgements, pings and pending syncs.
 struct ConnectedLearner: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What the driver must do for a leader, in order.
 package enum LeaderAction: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Tracks until when this server is certain to be the only leader. Replies to syncs and session checks wait for that
 /// certainty.

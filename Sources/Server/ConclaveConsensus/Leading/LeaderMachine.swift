@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A leader, from the end of the election to the loss of its quorum.
 ///

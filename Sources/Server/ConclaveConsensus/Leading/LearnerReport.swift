@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What a leader tells operators about one of its learners.
 package struct LearnerReport: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A leader's connections to its learners. A packet for all learners is encoded only once.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The leader's output to one learner, including the catch-up (QuorumProtocol.md, section 7.2).
 ///

@@ -1,5 +1,3 @@
-import ConclaveServerCore
-
 /// Counts the sessions that reconnect under a leader, and decides which servers may keep their clients' connections
 /// from the previous epoch.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A leader's outstanding proposals, and how far each voter has acknowledged them.
 struct ProposalTracker: Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Determines the roles and the leader after a committed reconfiguration.
 ///

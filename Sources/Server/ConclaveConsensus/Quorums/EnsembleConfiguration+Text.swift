@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The text of a configuration: what `/zookeeper/config` holds, dynamic configuration files contain and servers
 /// exchange.

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The members of an ensemble, and the rule for which sets of voters form a quorum.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A configuration that is proposed and not in force yet.
 package struct PendingConfiguration: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Remembers who has asked for each write until its outcome is known, also if the client has gone by then.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Decides whether a server that has connected may use the id that it claims.
 package struct PeerAdmission: Sendable {

@@ -1,7 +1,7 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Holds back an incoming connection from another server until that server has logged in and sent its id.
 ///

@@ -1,7 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveIdentity
-import ConclaveServerCore
 
 /// Logs in on a connection that this server has dialled, and holds back what the machine sends meanwhile. See
 /// ``PeerGate``.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Brings the members of an embedded ensemble in line with the desired ones. It runs the ``MemberPoll``, and carries
 /// out what the ``MemberSurvey`` decides.

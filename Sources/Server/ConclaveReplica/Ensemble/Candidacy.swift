@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Tracks whether a server is a candidate in elections, which role it takes next, and the timeout for establishing that
 /// role.

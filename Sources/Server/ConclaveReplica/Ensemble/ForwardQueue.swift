@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Flow control for the requests that a learner forwards, so that large writes on a slow link do not delay all other
 /// traffic.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Tracks a server's cluster id, how far its history is known to be committed, and which data to preserve

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveWire
 
 /// Decides when a leader, or a server that has just been elected, steps down because its disk or its processor is slow.

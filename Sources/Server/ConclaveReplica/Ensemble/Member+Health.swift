@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 
 /// Feeds ``LeaderHealth`` with the state of the disk and the election.
 extension Member {

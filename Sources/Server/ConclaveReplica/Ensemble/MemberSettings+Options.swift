@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 
 extension MemberSettings {
     /// Collects the settings that a server with these options reports to its peers.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Tells the operator what to do, from what a member has and what it has heard. Of the copies of one history, all

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// What operators are told about a server's part in its ensemble.
 package struct ReplicaReport: Sendable {

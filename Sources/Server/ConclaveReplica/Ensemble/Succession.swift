@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// Decides whether a member leaves its own copy to join a history that `conclave data recover` has begun on another

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A server's counters and histograms since its start. They affect no decision, and are never reset.
 package struct ServerMetrics: Sendable {

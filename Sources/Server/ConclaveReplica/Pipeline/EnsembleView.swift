@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The state of the ensemble against which a leader validates reconfiguration requests.
 ///

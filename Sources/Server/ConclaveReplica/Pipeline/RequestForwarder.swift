@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A request from a learner to its leader. A leader also uses it internally to revalidate its own clients' sessions.
 package enum LeaderCall: Equatable, Sendable {

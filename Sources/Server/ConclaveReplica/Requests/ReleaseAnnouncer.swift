@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveTree
 
 /// Tells the waiters of a lock about a release that is proposed and not yet committed; see ``EarlyRelease``.

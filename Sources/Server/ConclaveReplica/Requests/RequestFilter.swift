@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveWire
 
 /// Deals with the requests whose body need not be read: those of unauthenticated clients, heartbeats, late and

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 
 /// Holds a leader's replies to session revalidations until they are safe to send.
 ///

@@ -1,4 +1,4 @@
-import ConclaveServerCore
+import ConclaveConsensus
 
 /// How a server restarts a session's timeout for a client that has yet to log in; see ``PendingLogin``.
 ///

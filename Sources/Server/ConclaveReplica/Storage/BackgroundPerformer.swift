@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Performs the background requests (``StorageRequest/isBackground``) while the log thread appends. After an error all

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Keeps the ``MemberRoster`` in the data directory of an embedded replica. The caller must hold the directory's lock.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Scans a log, continuing past corruption, to find the intact entries and the corrupt ranges between them.
 struct CorruptLogScan {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Whether an ensemble member's disk still holds every epoch and transaction that the member has acknowledged.
 package enum DataIntegrity: Equatable, Sendable {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// A corrupt byte range of a log, with the zxids of the transactions that it held.
 package struct LogHole: Equatable, Sendable {

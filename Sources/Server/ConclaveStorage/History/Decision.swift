@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveWire
 
 /// What an operator has decided about a data directory.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Chooses the epoch with which a history begins, or goes on after a decision that can drop writes. An epoch is the
 /// upper half of every fencing token, so this choice keeps tokens from coming back.

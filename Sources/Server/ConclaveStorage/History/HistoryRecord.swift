@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The file `conclave.history`, which identifies the transaction history in a data directory and the servers that have
 /// shared it. The file is replaced atomically.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The operator's decisions that wait in a data directory for the server's next start.
 package struct PendingDecisions<D: Disk> {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// What the operator should do about a server that has no leader or refuses to start. ``text(for:)`` words every
 /// remedy, together with the writes that it loses.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Reads, without modifying them, the files of a server that may be appending, purging and truncating concurrently.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Reads and verifies a single log or snapshot for the inspection tools, without modifying it.
 package enum StoredFile {

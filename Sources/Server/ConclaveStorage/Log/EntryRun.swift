@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The fast path of log replay: decodes entries that are fully buffered, intact and consecutively numbered.
 ///

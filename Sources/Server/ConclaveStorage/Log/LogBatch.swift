@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Consecutive transactions, encoded as log entries and ready to be written.
 package struct LogBatch: Sendable {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The result of reading the next entry of a log file.
 enum LogStep {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 extension LogFormat {
     /// No transaction is shorter than its header.

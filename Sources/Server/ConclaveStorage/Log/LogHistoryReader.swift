@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The position of a transaction in a log, which lets the next read resume without scanning the file from its
 /// start.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Reads the history that follows a snapshot from the log files.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Appends batches to the newest log file and begins new ones.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Proof that the end of the last log was never synced, and so was never acknowledged. Only ``TailInspector`` can
 /// create this value, and recovery needs it to truncate a log.

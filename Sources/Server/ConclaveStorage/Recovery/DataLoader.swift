@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Loads the newest intact snapshot and replays every later transaction.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveWire
 
 /// Moves all files of a history into a numbered folder of `conclave.replaced`, and puts staged files in their place.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Repairs individual log entries when no quorum of intact servers is left.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveWire
 
 /// Removes the end of the history, in an order that leaves a consistent history after a crash at any point.

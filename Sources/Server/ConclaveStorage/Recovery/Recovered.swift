@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// A recovery target that discards everything. It is used to verify files.
 struct NoTarget: RecoveryTarget {

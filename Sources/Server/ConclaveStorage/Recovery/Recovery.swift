@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Recovers a data directory and returns an open ``Store``. It runs at the start, and again after a truncation and
 /// during healing. A value opens one store; after an error, further calls throw `.stopped`.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// The part of the local history that is preserved on disk when the leader's history replaces it.
 package enum PreservedHistory: Equatable, Sendable {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Finds the part of a history that can be loaded although its files are damaged.
 struct Salvage<D: Disk> {

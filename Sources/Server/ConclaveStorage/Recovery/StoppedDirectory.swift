@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// A data directory before its store is opened: what its files say, and the changes with which the operator's
 /// decisions are carried out. `DataOpener` in ConclaveStartup decides which changes to make.

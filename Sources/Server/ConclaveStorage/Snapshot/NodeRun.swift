@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Decodes the snapshot nodes that are completely contained in a buffer.
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// A source of snapshot contents. A copy of the value continues from the same position as the original.
 package protocol SnapshotBody {

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Reads one snapshot file incrementally in bounded memory, and verifies its checksums (seals).
 ///

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 
 /// Writes a snapshot to a temporary file, which is renamed once it is complete, synced and verified.
 ///

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A problem that was found while loading a snapshot. The tree is still consistent.
 package enum LoadProblem: Equatable, Sendable {

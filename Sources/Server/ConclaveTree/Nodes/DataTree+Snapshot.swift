@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A node as a snapshot holds it.
 package struct SnapshotNode: Equatable, Sendable {

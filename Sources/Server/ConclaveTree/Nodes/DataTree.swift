@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The settings of a tree, which are fixed for its lifetime.
 package struct TreeOptions: Sendable {

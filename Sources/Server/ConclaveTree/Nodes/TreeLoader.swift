@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Builds a tree from the snapshot and the transactions that storage reads during recovery.
 package struct TreeLoader: RecoveryTarget {

@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 struct HistoryOriginTests {

@@ -1,11 +1,12 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// The payloads in the data field of quorum packets.
 struct QuorumPayloadTests {
-    private func captured(_ type: String, _ direction: String? = nil) throws -> [ConclaveServerCore.QuorumPacket] {
-        var packets: [ConclaveServerCore.QuorumPacket] = []
+    private func captured(_ type: String, _ direction: String? = nil) throws -> [ConclaveConsensus.QuorumPacket] {
+        var packets: [ConclaveConsensus.QuorumPacket] = []
         for vector in Vectors.quorumPackets where vector.type == type {
             guard direction == nil || vector.direction == direction else { continue }
             var decoder = QuorumPacketDecoder()

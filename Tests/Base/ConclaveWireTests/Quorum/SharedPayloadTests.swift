@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// Payloads are not copied one by one, and must still be what was sent, for as long as they are kept.

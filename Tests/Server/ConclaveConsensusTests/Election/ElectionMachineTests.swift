@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// How one server counts votes: one event per line, with what it answers.

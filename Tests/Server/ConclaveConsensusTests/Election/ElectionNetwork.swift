@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// Electors joined by simulated connections: bytes arrive in order, late, in pieces or not at all; everything from one

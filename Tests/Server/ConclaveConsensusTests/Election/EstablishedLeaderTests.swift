@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// How a looking server treats leaders that are already elected, and the leader that it has just lost.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Words for tests that talk to the election links of one server, number 3 of five voters and an observer.
 protocol LinksConversation {

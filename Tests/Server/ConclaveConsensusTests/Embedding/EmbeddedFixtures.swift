@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Short spellings for the tests of embedded ensembles, in which each letter is a host.
 enum Embedded {

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 @Suite("Decisions about the members of an embedded ensemble")

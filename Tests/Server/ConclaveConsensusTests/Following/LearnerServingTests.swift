@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// Broadcast, sessions and liveness while clients are served, in epoch 2 on a log that ended at 0x100000005.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 /// The opening packet, what follows it up to UPTODATE, and what must be on disk when.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 /// Agreeing on the epoch: the leader's steps of QuorumProtocol.md, section 7.1.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 /// The end of a leader's term: QuorumProtocol.md, section 7.5.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 /// A follower that serves observers in its leader's place.

@@ -1,6 +1,5 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import Testing
 
 /// What learners ask of an active leader, and what they must not ask: QuorumProtocol.md, section 7.4.

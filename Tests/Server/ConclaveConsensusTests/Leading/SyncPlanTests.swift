@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import Testing
 
 /// How learners catch up: the table of rules, and the choices observed on the reference.

@@ -1,6 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// A learner that does what it is told, and notices what it should not have been told.
 struct ToyLearner {

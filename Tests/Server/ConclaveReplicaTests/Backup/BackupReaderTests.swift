@@ -1,7 +1,6 @@
 import ConclaveBackup
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 import ConclaveTree

@@ -1,6 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Plays the operator after a sequence: it starts all members, and does what their messages say until they serve. Where

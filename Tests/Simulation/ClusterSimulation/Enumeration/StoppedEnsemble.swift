@@ -1,6 +1,5 @@
 import ConclaveBackup
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStartup
 import ConclaveStorage

@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// The acknowledged writes of clients with their tokens, and the losses that commands have announced.
 struct TokenLedger: Sendable {

@@ -1,7 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Hashes everything that a value stores. It uses reflection, so a new field of a machine is included automatically.

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 
 /// Makes a simulated server behave towards its peers as Apache's did before 3.8.5 and 3.9.2.
 ///

@@ -1,6 +1,6 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 
 /// Checks persistent and recursive watches. In each spell, the client must receive one event for every change, in the
 /// order of the changes, and before it sees a state that contains the change.

@@ -1,6 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveStorage
 

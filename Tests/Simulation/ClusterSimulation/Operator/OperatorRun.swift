@@ -1,6 +1,6 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 
 /// A run of one ensemble with an operator. The operator grows the ensemble and handles its disks at random moments,
 /// both correctly and wrongly, and then does what the servers' messages say.

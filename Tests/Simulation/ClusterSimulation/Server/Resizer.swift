@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
 import ConclaveReplica
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveWire
 
 /// An operator on a server's machine, who keeps asking that server for the next reconfiguration until it has been made.

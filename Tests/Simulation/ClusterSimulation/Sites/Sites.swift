@@ -1,8 +1,8 @@
 import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSession
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveWire
 
 /// An ensemble of real servers spread over sites, with one client at each site. The model of ZAB checks every step.

@@ -1,6 +1,6 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
+import ConclaveStorage
 import ConclaveTree
 
 /// Checks the contents of snapshots. In the model, SNAP carries a prefix of the history, so a real snapshot must carry

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 
 /// The model's `msgs`: a packet becomes a message when it is sent, and takes effect when its last byte has arrived.

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 
 /// The actions of a follower. An observer has the same actions, but belongs to no quorum.

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 
 /// The actions of a leader. A follower that serves observers sends the same packets, for the transactions that it knows

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSimulator
 import ConclaveWire
 import Testing

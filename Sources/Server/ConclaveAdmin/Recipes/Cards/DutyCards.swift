@@ -1,5 +1,5 @@
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import RecipeLayouts
 
 /// Builds the console's cards for recipes in which one process does the work while others stand by.

@@ -1,5 +1,4 @@
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveStorage
 
 /// Collects statistics while a snapshot is read, and prints them.

@@ -1,6 +1,6 @@
 import ConclaveArguments
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 
 /// Transactions as lines and as JSON.
 package struct TransactionPrinter: Sendable {

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 import ConclaveSystem
 
 /// An action that ``QuorumMachine`` asks its driver to perform.

@@ -1,5 +1,5 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
 
 /// What a server process tells the `conclave quorum` that started it.
 ///

@@ -1,5 +1,6 @@
+import ConclaveConsensus
 import ConclaveCore
-import ConclaveServerCore
+import ConclaveStorage
 import ConclaveSystem
 
 /// What `conclave server` writes: one line for each event, as text or as JSON.

@@ -124,7 +124,7 @@ package enum CommandsTool: ToolCommand {
         } onCancel: {
             task.cancel()
         }
-        guard await counter.count == limit else { throw ZooKeeperError(.cancelled, path: channel.path) }
+        guard await counter.count == limit else { throw ZooKeeperError(.cancelled) }
     }
 
     private actor Counter {

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// A packet exchanged on the quorum port between the leader and a learner (a follower or observer).

@@ -99,7 +99,7 @@ package struct HistorySummary: Equatable, Sendable {
         met = known.count < Self.metLimit ? (known + [server]).sorted() : nil
     }
 
-    init(from reader: inout ByteReader) throws(DecodingError) {
+    package init(from reader: inout ByteReader) throws(DecodingError) {
         id = ClusterID(rawValue: try reader.readInt64())
         hadOneVoter = try reader.readBool()
         let told = End(epoch: try reader.readInt64(), zxid: Zxid(rawValue: try reader.readInt64()))
@@ -120,7 +120,7 @@ package struct HistorySummary: Equatable, Sendable {
         }
     }
 
-    func encode(into writer: inout ByteWriter) {
+    package func encode(into writer: inout ByteWriter) {
         writer.writeInt64(id?.rawValue ?? 0)
         writer.writeBool(hadOneVoter)
         writer.writeInt64(end?.epoch ?? -1)

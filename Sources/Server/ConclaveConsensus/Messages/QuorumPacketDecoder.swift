@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Splits the byte stream of a connection between servers into packets.

@@ -73,7 +73,7 @@ package struct ChangeRecord: Sendable {
     }
 
     /// Encodes the record. Its ``data`` range refers to `bytes`.
-    func encode(path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]?, into writer: inout ByteWriter) {
+    package func encode(path: Span<UInt8>, _ bytes: Span<UInt8>, _ acl: [ACL]?, into writer: inout ByteWriter) {
         guard operation != .error else { return writer.writeInt32(number) }
         writer.writeBuffer(path)
         switch operation {

@@ -13,7 +13,7 @@ package struct Proposal: Equatable, Sendable {
     /// The range of this transaction within `buffer`.
     package let range: Range<Int>
 
-    init(_ zxid: Zxid, at range: Range<Int>, of buffer: [UInt8]) {
+    package init(_ zxid: Zxid, at range: Range<Int>, of buffer: [UInt8]) {
         self.zxid = zxid
         self.range = range
         self.buffer = buffer
@@ -84,14 +84,6 @@ package struct Proposal: Equatable, Sendable {
         } catch { malformed(error) }
     }
 
-    /// Appends a PROPOSAL or INFORM packet that carries this transaction.
-    package func encode(as kind: QuorumPacket.Kind, into writer: inout ByteWriter) {
-        writer.writeWords(
-            (kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, Int32(byteCount).word),
-            then: buffer.span.extracting(range))
-        writer.writeInt32(-1)
-    }
-
     package static func == (one: Proposal, other: Proposal) -> Bool {
         one.buffer[one.range] == other.buffer[other.range]
     }
@@ -104,42 +96,11 @@ package struct Proposal: Equatable, Sendable {
                 fromUncheckedByteOffset: range.lowerBound &+ offset, as: Number.self))
     }
 
-    var records: ByteReader {
+    package var records: ByteReader {
         ByteReader(buffer, in: (range.lowerBound + TransactionCodec.headerBytes)..<range.upperBound)
     }
 
     private func malformed(_ error: DecodingError) -> Never {
         preconditionFailure("transaction \(zxid) was encoded or checked here, and cannot be read: \(error)")
-    }
-}
-
-/// The payload of COMMITANDACTIVATE and INFORMANDACTIVATE, which commit a reconfiguration. It names the leader of the
-/// new configuration and, for observers, includes the proposal itself.
-///
-/// ```
-/// long designated leader | proposal, only in INFORMANDACTIVATE
-/// ```
-package struct Activation: Equatable, Sendable {
-    package var leader: ServerID
-    /// The body of the proposal; `nil` in COMMITANDACTIVATE.
-    package var body: [UInt8]?
-
-    package init(leader: ServerID, body: [UInt8]?) {
-        self.leader = leader
-        self.body = body
-    }
-
-    package init(_ data: [UInt8]?) throws(DecodingError) {
-        let data = data ?? []
-        var reader = ByteReader(data)
-        leader = ServerID(rawValue: try reader.readInt64())
-        body = reader.isAtEnd ? nil : Array(data[reader.offset...])
-    }
-
-    package var data: [UInt8] {
-        var writer = ByteWriter(capacity: 8 + (body?.count ?? 0))
-        writer.writeInt64(leader.rawValue)
-        if let body { writer.writeRaw(body) }
-        return writer.bytes
     }
 }

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 
 /// The first message on a connection between election ports. The connecting server sends it, and there is no reply.
 ///

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 
 /// The payload of FOLLOWERINFO and OBSERVERINFO, with which a learner (a follower or observer) introduces itself to the
 /// leader.

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// Encodes consecutive transactions into one buffer, which their ``Proposal``s then share.
@@ -90,5 +91,15 @@ package struct ProposalEncoder: Sendable {
             start = entry.end
         }
         entries.removeAll(keepingCapacity: true)
+    }
+}
+
+extension Proposal {
+    /// Appends a PROPOSAL or INFORM packet that carries this transaction.
+    package func encode(as kind: QuorumPacket.Kind, into writer: inout ByteWriter) {
+        writer.writeWords(
+            (kind.rawValue.word, zxid.rawValue.upperWord, zxid.rawValue.lowerWord, Int32(byteCount).word),
+            then: buffer.span.extracting(range))
+        writer.writeInt32(-1)
     }
 }

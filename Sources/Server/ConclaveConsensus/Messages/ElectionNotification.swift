@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// A leader election message, which carries the sender's vote and current state.
@@ -29,7 +30,7 @@ package struct ElectionNotification: Equatable, Sendable {
 
     package static let currentVersion: Int32 = 2
     /// The maximum size of a message, excluding its length prefix.
-    package static let maximumBytes = 524_288
+    package static let maximumBytes = RepairMessage.maximumBytes
 
     package init(
         state: PeerState, leader: ServerID, zxid: Zxid, round: Int64, peerEpoch: Int64, configuration: [UInt8]
@@ -81,5 +82,17 @@ package struct ElectionNotification: Equatable, Sendable {
         var rest = reader
         guard let greeting = try? HistorySummary(from: &rest) else { return }
         (self.greeting, reader) = (greeting, rest)
+    }
+}
+
+extension HistoryOrigin {
+    /// Whether the sender of a vote has no cluster id, and has or supports data that this origin excludes.
+    package func excludes(_ vote: ElectionNotification) -> Bool {
+        if let greeting = vote.greeting, greeting.id != nil || greeting.lastWrite != nil { return excludes(greeting) }
+        guard vote.state != .looking, vote.peerEpoch > 0 else {
+            return excludes(vote.zxid, currentEpoch: vote.peerEpoch)
+        }
+        // A server that has a leader repeats the zxid of its election, so its vote does not show the writes since.
+        return vote.peerEpoch < epoch
     }
 }

@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// The payload of a REQUEST packet, in which a follower or observer forwards a client's request to the leader.

@@ -26,16 +26,6 @@ package struct HistoryOrigin: Equatable, Sendable {
         last > .zero && max(Int64(last.epoch), currentEpoch) < epoch
     }
 
-    /// Whether the sender of a vote has no cluster id, and has or supports data that this origin excludes.
-    package func excludes(_ vote: ElectionNotification) -> Bool {
-        if let greeting = vote.greeting, greeting.id != nil || greeting.lastWrite != nil { return excludes(greeting) }
-        guard vote.state != .looking, vote.peerEpoch > 0 else {
-            return excludes(vote.zxid, currentEpoch: vote.peerEpoch)
-        }
-        // A server that has a leader repeats the zxid of its election, so its vote does not show the writes since.
-        return vote.peerEpoch < epoch
-    }
-
     /// Whether a server that describes its history has no cluster id, and has data that this origin excludes.
     package func excludes(_ other: HistorySummary) -> Bool {
         other.id == nil && excludes(other.lastWrite?.zxid ?? .zero, currentEpoch: other.end?.epoch ?? 0)

@@ -25,9 +25,10 @@ package enum RepairMessage: Equatable, Sendable {
     case found([Entry])
 
     package static let countLimit = 1_000
+    /// The maximum size of any message on an election connection, excluding its length prefix.
+    package static let maximumBytes = 524_288
     /// The maximum total size of the entries in one message.
-    package static let entryBytes = min(
-        Limits.repairedEntry.value, ElectionNotification.maximumBytes - 44 - 12 * countLimit)
+    package static let entryBytes = min(Limits.repairedEntry.value, maximumBytes - 44 - 12 * countLimit)
     private static let (wantedKind, foundKind, paddingBytes) = (Int32(100), Int32(101), 36)
 
     package var frame: [UInt8] {

@@ -1,3 +1,5 @@
+import ConclaveStorage
+
 public import ConclaveCore
 
 /// An event on a server, for logs and metrics.

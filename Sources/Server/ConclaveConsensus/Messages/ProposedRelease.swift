@@ -1,4 +1,5 @@
 import ConclaveCore
+import ConclaveStorage
 import ConclaveWire
 
 /// A proposed transaction that releases a lock, and that a server may announce as an ``EarlyRelease``.

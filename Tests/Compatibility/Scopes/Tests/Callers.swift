@@ -79,7 +79,7 @@ actor ActorCaller: Caller {
                 local = add(await stage.stay())
             }
         case .client:
-            try await withEnsembleClient(connectingTo: "127.0.0.1:1", stopsOnSignal: true) { _ in
+            try await withEnsembleClient(connectingTo: stage.servers, stopsOnSignal: true) { _ in
                 local = add(await stage.stay())
             }
         }
@@ -157,7 +157,7 @@ actor ActorCaller: Caller {
                 local = add(await stage.stay())
             }
         case .client:
-            try await withEnsembleClient(connectingTo: "127.0.0.1:1", stopsOnSignal: true) { _ in
+            try await withEnsembleClient(connectingTo: stage.servers, stopsOnSignal: true) { _ in
                 local = add(await stage.stay())
             }
         }
@@ -271,7 +271,7 @@ final class PlainCaller: Caller {
                 local = await connection.send(stage.stay())
             }
         case .client:
-            try await withEnsembleClient(connectingTo: "127.0.0.1:1") { _ in local = await connection.send(stage.stay())
+            try await withEnsembleClient(connectingTo: stage.servers) { _ in local = await connection.send(stage.stay())
             }
         }
     }

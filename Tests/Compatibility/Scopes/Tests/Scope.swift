@@ -45,8 +45,12 @@ var often: Timetable { get throws { try Timetable(every: .milliseconds(50)) } }
 
 /// Where a body tells that it has begun, and stays until it is cancelled.
 final class Stage: Sendable {
+    /// The connect string of the test's server.
+    let servers: String
     private let entries = AsyncStream<Void>.makeStream()
     private let cancellations = AsyncStream<Void>.makeStream()
+
+    init(servers: String) { self.servers = servers }
 
     /// - Returns: 1.
     func stay() async -> Int {

@@ -23,7 +23,8 @@ struct ScopeTests {
         try await withTestEnsemble(servers: 1) { servers in
             // Instruments put a step of their own around a body.
             let instruments: (any ClientInstruments)? = kind == .helped ? Silence() : nil
-            let (client, stage) = (try await servers.connect(options: .init(instruments: instruments)), Stage())
+            let client = try await servers.connect(options: .init(instruments: instruments))
+            let stage = Stage(servers: servers.connectString)
             try await scope.arrange(client)
             let call = Task { try await caller.use(scope, client, stage) }
             try #require(await stage.isEntered())

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import RecipeLayouts
 
 /// A candidate in an election. It queues like the contender of a lock, and adds the candidate's side of a
 /// ``HandOver``: it takes the leader's place when the leader offers it, and it keeps terms increasing afterwards.
@@ -14,6 +15,15 @@ final class ElectionContender: LockContender {
     private var isTakeoverRefused = false
     /// The name of the node that a term renewal in progress may have created.
     private var renewal: ContenderName?
+
+    override var mark: String {
+        (identity.isEmpty ? CandidateLabel.text(for: client.runtime.processIdentity) : "") + super.mark
+    }
+
+    /// Returns the name of a node that replaces `name` in the queue: it has the same sequence number and the next id.
+    private func successor(of name: ContenderName) -> String {
+        "_c_\(id.next.text)-\(mark)\(ContenderName.digits(of: name.sequence))"
+    }
 
     override func listed(_ names: [String], special: [String], for own: ContenderName) {
         (hasHandOverRecord, offer) = (special.contains(HandOver.recordName), nil)
@@ -46,7 +56,7 @@ final class ElectionContender: LockContender {
     override func prepareGrant(_ own: inout Node) async throws(ZooKeeperError) -> Outcome {
         let outcome = try await super.prepareGrant(&own)
         guard outcome == .first, hasHandOverRecord else { return outcome }
-        guard let successor = ContenderName(HandOver.successor(of: own.name, attempt: id.next)) else { return .first }
+        guard let successor = ContenderName(successor(of: own.name)) else { return .first }
         renewal = successor
         let renewed = try await renewTerm(own, as: successor)
         (own, renewal) = (renewed ?? own, nil)
@@ -67,7 +77,7 @@ final class ElectionContender: LockContender {
     /// - Returns: the new node, or `nil` if the servers rejected the transaction.
     private func takeOver(from leader: ContenderName, offer: String, _ own: Node) async throws(ZooKeeperError) -> Node?
     {
-        let new = node(HandOver.successor(of: leader, attempt: id.next))
+        let new = node(successor(of: leader))
         mayHaveTakenOver = true
         do throws(ZooKeeperError) {
             let replaced = [offer, leader.text, own.name.text]

@@ -57,9 +57,4 @@ package enum HandOver {
 
     /// Whether the child with this name is an offer.
     package static func isOffer(_ name: String) -> Bool { name.utf8.starts(with: "_o_".utf8) }
-
-    /// Returns the name of a node that replaces `name` in the queue: it has the same sequence number and a new id.
-    package static func successor(of name: ContenderName, attempt: AttemptID) -> String {
-        "_c_\(attempt.text)-\(ContenderKind.latch.mark)\(ContenderName.digits(of: name.sequence))"
-    }
 }

@@ -14,8 +14,8 @@ public import ConclaveCore
 /// - **Guarantee**: each term has one leader, and a fencing token that is greater than those of all earlier terms (S10
 ///   in `docs/reference/Safety.md`). The body is cancelled when the term ends early.
 /// - **Layout**: ephemeral nodes `<path>/_c_<uuid>-latch-<number>` with the identity as data, as in Curator's
-///   `LeaderLatch`. In the first-come order, the client that creates `<path>/lock` leads, and the others wait for that
-///   node's deletion.
+///   `LeaderLatch`. A candidate without an identity puts its host name and process id before `latch-`. In the
+///   first-come order, the client that creates `<path>/lock` leads, and the others wait for that node's deletion.
 /// - **Cancellation and deadline** end the candidacy at once; the node is removed in the background.
 /// - **Session loss**: candidates throw `sessionExpired`, and a leader loses its term. A lost connection alone ends
 ///   neither. With an `EnsembleClient`, candidates rejoin the election on the next session instead of throwing.
@@ -42,7 +42,8 @@ public struct MasterElection: Sendable {
     ///   - order: which candidate is elected next. All candidates of one path must use the same order. Prefer
     ///     `.firstCome` only if there are few candidates and their order does not matter; its leader cannot hand over
     ///     to a chosen successor.
-    ///   - identity: what others see of this candidate, such as a host name and port.
+    ///   - identity: what others see of this candidate, such as a host name and port. If it is empty, the tool and the
+    ///     console show the host name and the process id of a fair election's candidate.
     ///   - acl: the access control list of the nodes that this election creates.
     public init(
         _ client: any SessionSource, at path: String, order: DistributedLock.Order = .fair, identity: String = "",

@@ -70,6 +70,9 @@ class LockContender {
 
     var client: ZooKeeperClient { attempt.client }
 
+    /// The text between the id and the sequence number in the name of this contender's node.
+    var mark: String { kind.mark }
+
     func node(_ name: String) -> String { NodePath.text(of: name, below: attempt.path) }
 
     /// Waits for the lock and returns the hold, or `nil` if a non-blocking attempt finds the lock taken.
@@ -117,7 +120,7 @@ class LockContender {
     private func enqueue() async throws(ZooKeeperError) -> Node {
         while true {
             do throws(ZooKeeperError) {
-                let made = try await watcher.create(node("_c_\(id.text)-\(kind.mark)"), identity)
+                let made = try await watcher.create(node("_c_\(id.text)-\(mark)"), identity)
                 if let own = try accept(made.path, made.stat) { return own }
                 id = id.next
             } catch {

@@ -29,6 +29,11 @@ struct RecipeNode {
     var session: SessionID? { stat.flatMap { $0.ephemeralOwner == SessionID.none ? nil : $0.ephemeralOwner } }
     var parent: RecipeNode? { view.tree.parent(of: index).map { RecipeNode($0, view) } }
     var preview: [UInt8] { data(limitBytes: Self.previewBytes) }
+    /// The text that names a contender: its data, or else the host and process in a candidate's name.
+    var identity: [UInt8] {
+        let data = preview
+        return data.isEmpty ? CandidateLabel.process(in: name) : data
+    }
 
     /// The number of children. Like all listings in this type, it excludes the `_pin` child that keeps a container
     /// alive.

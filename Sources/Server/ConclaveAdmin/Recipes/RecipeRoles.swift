@@ -61,7 +61,7 @@ struct RecipeRoles {
         guard isParticipant(child) else { return nil }
         let bytes: ArraySlice<UInt8> =
             switch RecipeMarks.isPartyMember(child.name) ? .data : nameSource {
-            case .data: child.preview[...]
+            case .data: child.identity[...]
             case .claim: QueueMarks.consumer(inClaim: child.preview)
             case .nodeName: child.name
             case nil: []

@@ -39,6 +39,16 @@ import Testing
         }
     }
 
+    @Test("An election's card names a leader that has no identity")
+    func leaderWithoutIdentity() async throws {
+        try await run { admin, client in
+            try await MasterElection(client, at: "/e").whileLeader { _ in
+                let card = try admin.ask("/console/recipes?path=/e").text
+                #expect(card.contains("1 leading") && !card.contains("(no name)"))
+            }
+        }
+    }
+
     @Test("A semaphore's card counts a lease as held although an older node of the same session is waiting")
     func tasksOfOneSession() async throws {
         try await run { admin, client in

@@ -8,6 +8,7 @@ import Testing
 
 @Suite(.aside) struct SessionDescriberTests {
     private static let uuid = "00000000-0000-0000-0000-000000000000"
+    private static let marked = "_c_c0c1a700-0000-0000-0000-000000000000"
 
     /// Builds a tree from nodes that are separated by spaces. `2/l/lock-#7=anna` is an ephemeral node of session 2 with
     /// the sequence number 7 and the data `anna`. A plus in the data stands for a space.
@@ -63,6 +64,8 @@ import Testing
         ("/l /l/_c_\(uuid)-held-9ms 1/l/lock-#2", "waits"),
         ("/l 1/l/_c_\(uuid)-lock-#1 /l/_c_\(uuid)-held-9ms 2/l/lock-#3", "holds, waits"),
         ("/e 1/e/latch-#5=a 2/e/latch-#4=b 2/e/_o_-offer=x", "a standsBy, b holds owns"),
+        ("/e 1/e/\(marked)-web-3:7-latch-#1 2/e/\(marked)-web-4:7-latch-#2=b", "web-3:7 holds, b standsBy"),
+        ("/e 1/e/\(marked)-latch-#1 2/e/_c_\(uuid)-other-latch-#2", "holds, standsBy"),
         ("/e=election 1/e/lock-#1 2/e/lock-#2", "holds, standsBy"),
         ("/s /s/leases /s/locks 1/s/leases/lease-#1=a 2/s/locks/lock-#2=b 3/s/stray", "a holds, b waits, owns"),
         ("/s /s/leases /s/locks 1/s/leases/lease-#0 2/s/locks/lock-#1 2/s/leases/lease-#1", "holds, waits waits"),

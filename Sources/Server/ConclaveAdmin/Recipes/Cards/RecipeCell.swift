@@ -62,7 +62,7 @@ struct RecipeCell: JSONValue {
     }
 
     static func identity(of node: RecipeNode) -> Self {
-        node.stat == nil ? data(of: node) : identity(node.preview).linking(node)
+        node.stat == nil ? data(of: node) : identity(node.identity).linking(node)
     }
 
     /// A button. The page sends `values` with the request, and fills its dialog from `form`.

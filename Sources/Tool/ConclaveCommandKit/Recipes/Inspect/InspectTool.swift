@@ -149,7 +149,9 @@ package enum InspectTool: ToolCommand {
         if contender.identity.utf8.elementsEqual(ContenderMarks.revocation) {
             return "session \(contender.session) (asked to release)"
         }
-        return contender.identity.isEmpty ? "(no name)" : contender.identity.visible()
+        guard contender.identity.isEmpty else { return contender.identity.visible() }
+        let process = CandidateLabel.process(in: ArraySlice(NodeName(ofNodeAt: contender.path).text.utf8))
+        return process.isEmpty ? "(no name)" : String(decoding: process, as: UTF8.self).visible()
     }
 
     private static func json(_ queue: [Contender], _ holdStarts: HoldStarts) -> JSON {

@@ -120,6 +120,22 @@ struct InspectToolTests {
         }
     }
 
+    @Test("`inspect` shows the host and process of a leader without an identity, whose JSON keeps the empty identity")
+    func leaderWithoutIdentity() async throws {
+        try await withServer { server in
+            try await withZooKeeperClient(connectedTo: server.connectString) { client in
+                let tool = ToolFixture(server: server.connectString)
+                try await MasterElection(client, at: "/p").whileLeader { term in
+                    let summary = await tool.run("inspect", "/p").output.prefix { $0 != "\n" }
+                    #expect(summary.hasSuffix(":\(ProcessEnvironment.processID), nobody waits"))
+                    #expect(await tool.run("inspect", "/p", "--json").output.contains(#""identity":"""#))
+                    try await term.announce("ann")
+                    #expect(await tool.run("inspect", "/p").output.hasPrefix("/p: held by ann, nobody waits\n"))
+                }
+            }
+        }
+    }
+
     @Test("`inspect` names the leader of an election on a terminal, and keeps the words of a lock for scripts")
     func election() async throws {
         try await withServer { server in

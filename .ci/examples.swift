@@ -15,9 +15,23 @@ nonisolated struct Database: Sendable {
     func execute(_ statement: String, _ values: [String: Int64]) async throws -> Int { 1 }
     func integer(_ query: String, _ values: [String: Int64]) async throws -> Int64 { 0 }
 }
-/// Stands in for Vapor's `Application`.
+/// Stands in for the `Application` of Vapor 4.122.
 nonisolated struct Application: Sendable {
-    func execute() async throws {}
+    struct Running: Sendable {
+        /// Completes at SIGTERM or SIGINT.
+        let onStop: Future
+    }
+    /// Stands in for `EventLoopFuture`, whose `get()` is left out because a cancellation does not end it.
+    struct Future: Sendable {
+        func whenComplete(_ callback: @escaping @Sendable (Result<Void, any Error>) -> Void) {}
+    }
+
+    /// Only the command `serve` sets this, once the server listens. It stays `nil` after `migrate` or `routes`.
+    var running: Running?
+
+    /// Boots the application, and then runs the command that the arguments name, which is `serve` by default.
+    func startup() async throws {}
+    /// Must be called once, even if `startup()` has thrown.
     func asyncShutdown() async throws {}
 }
 nonisolated struct Metrics: Sendable { var leading = false }

@@ -12,7 +12,6 @@ TYPE_NAME = re.compile(r"\b[A-Z][A-Z0-9]*[a-z][A-Za-z0-9]*\b")
 TYPE_REFERENCE = re.compile(rf"`\[?{TYPE_NAME.pattern}[`.(<?\]]")
 CODE_FILES = (
     "Package.swift", "Sources/**/*.swift", "Recipes/**/*.swift", "Sources/Deployment/**/*.y*ml",
-    "Tests/Compatibility/Integrations/Sources/**/*.swift",
 )
 # Names that the manual mentions and that only other projects define.
 FOREIGN_NAMES = {
@@ -20,6 +19,11 @@ FOREIGN_NAMES = {
     "DistributedPriorityQueue", "LeaderLatch", "Lock", "ReadLock", "SnapshotFormatter", "TxnLogToolkit",
     "WatchManagerOptimized", "WriteLock",
 }
+
+
+def code_files(root: Path, *patterns: str) -> list[Path]:
+    """The files that match, except in the build folder of a nested package, which holds other projects' code."""
+    return [file for pattern in patterns for file in root.glob(pattern) if ".build" not in file.relative_to(root).parts]
 
 
 def rows(page: Path, heading: str) -> Iterator[tuple[int, list[str]]]:
@@ -38,8 +42,7 @@ def check_messages(root: Path) -> list[str]:
     """Each piece of code in a column "Message" is in the strings of one source file. `…` stands for what varies."""
     sources = [
         "\n".join(re.findall(r'^(?! *//)[^"\n]*(".*")', file.read_text(encoding="utf-8"), re.MULTILINE))
-        for folder in ("Sources", "Recipes")
-        for file in (root / folder).rglob("*.swift")
+        for file in code_files(root, "Sources/**/*.swift", "Recipes/**/*.swift")
     ]
     complaints = []
     for page in markdown.manual(root / "docs"):
@@ -54,9 +57,8 @@ def check_messages(root: Path) -> list[str]:
 def check_names(root: Path) -> list[str]:
     """Each type in backticks occurs in the code outside `//` comments, names a test file, or is a foreign name."""
     known = FOREIGN_NAMES | {file.stem for file in root.glob("Tests/*/*Tests/**/*.swift")}
-    for pattern in CODE_FILES:
-        for file in root.glob(pattern):
-            known.update(TYPE_NAME.findall(re.sub(r"//.*", "", file.read_text(encoding="utf-8"))))
+    for file in code_files(root, *CODE_FILES):
+        known.update(TYPE_NAME.findall(re.sub(r"//.*", "", file.read_text(encoding="utf-8"))))
     complaints = []
     for page in [root / "README.md", *markdown.files(root / "docs")]:
         declared_in_examples = re.findall(r"^(?:struct|actor) (\w+)", page.read_text(encoding="utf-8"), re.MULTILINE)

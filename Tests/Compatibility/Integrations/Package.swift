@@ -10,8 +10,7 @@ let language: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
 let strict = language + warnings
-// Users copy the services and adapters, so these must compile with the settings of a new package or, on request, with
-// those of a new Xcode project.
+// The worker is compiled with the settings of a new package or, on request, with those of a new Xcode project.
 let xcode: [SwiftSetting] = [
     .defaultIsolation(MainActor.self), .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
@@ -20,12 +19,19 @@ let usual = warnings + (Context.environment["CONCLAVE_MAIN_ACTOR"] == "1" ? xcod
 // Hummingbird takes minutes to compile, so its service and that service's tests are built only on request.
 let hasHummingbird = Context.environment["CONCLAVE_HUMMINGBIRD"] == "1"
 
-// A package of its own, so that the one above needs no other.
+// The worker depends on every product of the adapters, so that `swift build` compiles them all.
+let adapters: [Target.Dependency] =
+    ([
+        "RecipesConfiguration", "RecipesLifecycle", "RecipesLogging", "RecipesMetrics", "RecipesServerLogging",
+        "RecipesTracing", "Shop",
+    ] + (hasHummingbird ? ["Bank"] : [])).map { .product(name: $0, package: "Adapters") }
+
 let package = Package(
     name: "integrations",
     platforms: [.macOS(.v15)],
     dependencies: [
         .package(name: "conclave", path: "../../.."),
+        .package(path: "../../../Sources/Examples/Adapters"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
@@ -37,7 +43,6 @@ let package = Package(
             name: "Worker",
             dependencies: [
                 .product(name: "Recipes", package: "conclave"),
-                .product(name: "ConclaveServer", package: "conclave"),
                 .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
                 .product(name: "Logging", package: "swift-log"),
@@ -46,19 +51,8 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "Tracing", package: "swift-distributed-tracing"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            path: "Sources", exclude: ["Bank", "Shop"], swiftSettings: usual),
-        // The manual's service. Its adapters are links, where a user has copies.
-        .executableTarget(
-            name: "Shop",
-            dependencies: [
-                .product(name: "Recipes", package: "conclave"),
-                .product(name: "Configuration", package: "swift-configuration"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-                .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: usual),
+            ] + adapters,
+            path: "Sources", swiftSettings: usual),
         .systemLibrary(name: "CSQLite", path: "SQLite"),
         .testTarget(
             name: "WorkerTests",
@@ -68,22 +62,9 @@ let package = Package(
                 .product(name: "RecipesTesting", package: "conclave"),
                 .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "Logging", package: "swift-log"),
+                .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
+            ] + adapters,
             path: "Tests", exclude: hasHummingbird ? [] : ["BankTests.swift"], swiftSettings: strict),
     ]
 )
-
-if hasHummingbird {
-    package.dependencies.append(.package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1"))
-    package.targets.append(
-        .executableTarget(
-            name: "Bank",
-            dependencies: [
-                .product(name: "Recipes", package: "conclave"),
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            swiftSettings: usual))
-}

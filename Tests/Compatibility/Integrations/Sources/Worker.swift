@@ -3,6 +3,11 @@ import Logging
 import Metrics
 import MetricsTestKit
 import Recipes
+import RecipesConfiguration
+import RecipesLifecycle
+import RecipesLogging
+import RecipesMetrics
+import RecipesTracing
 import ServiceLifecycle
 import Tracing
 import UnixSignals

@@ -60,6 +60,38 @@ struct BankTests {
         }
     }
 
+    @Test("The bank service answers 503 to the requests beyond its limit of waiters for one account")
+    func throttled() async throws {
+        try await withTestEnsemble(servers: 1) { servers in
+            let bank = try await Replica(version: 1, servers: servers.connectString)
+            try await DistributedLock(try await servers.connect(), at: "/bank/accounts/busy").withLock { _ in
+                // The requests overlap only if they arrive within the second for which each one waits.
+                var statuses: [Int?] = []
+                while !statuses.contains(503) {
+                    statuses = try await withThrowingTaskGroup { group in
+                        for _ in 1...8 {
+                            group.addTask { try await bank.send("POST", "withdrawals?account=busy").status }
+                        }
+                        return try await group.reduce(into: []) { $0.append($1) }
+                    }
+                    try #require(statuses.allSatisfy { $0 == 409 || $0 == 503 }, "\(statuses)")
+                }
+            }
+        }
+    }
+
+    @Test("The bank service has the manual's consumers, its line for Hummingbird and its service group")
+    func manual() throws {
+        let (page, source) = (try ExampleService.manual(), try ExampleService.source("Bank/Bank.swift"))
+        for lines in [/var recipes.*?the work/, /recipes.add \{ try await app.*?\}/, /var group.*?run\(\)/] {
+            let shown = try #require(page.firstMatch(of: lines.dotMatchesNewlines())).output
+            #expect(source.filter { !$0.isWhitespace }.contains(shown.filter { !$0.isWhitespace }), "\(shown)")
+        }
+    }
+
+    @Test("The bank's three consumers with jobs of 4 s stop within 5 s of SIGTERM, and begin no job after it")
+    func stop() async throws { try await ExampleService(program: "Bank", arguments: ["1"]).expectPromptStop() }
+
     @Test("Two service versions lose no settings field in a publish, an update and a rollback, and log no warning")
     func rollingDeploy() async throws {
         try await withTestEnsemble(servers: 1) { servers in

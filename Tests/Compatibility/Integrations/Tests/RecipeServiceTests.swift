@@ -1,12 +1,11 @@
 import Logging
 import Recipes
+import RecipesLifecycle
 import RecipesTesting
 import ServiceLifecycle
 import Testing
 
-@testable import Worker
-
-@Suite("A schedule as a service")
+@Suite("Recipes as one service")
 struct RecipeServiceTests {
     @Test(
         "A graceful shutdown lets a running scheduled job finish, and the run is recorded as succeeded",
@@ -15,8 +14,10 @@ struct RecipeServiceTests {
         try await withTestEnsemble(servers: 1) { servers in
             let client = try servers.ensembleClient(options: .init(sessionTimeout: .seconds(30)))
             let (runs, report) = AsyncStream<Void>.makeStream()
-            let nightly = RecipeService { end in
-                try await Schedule(client, at: "/nightly", try Timetable("0 3 * * *")).run(until: end) { run in
+            let schedule = Schedule(client, at: "/nightly", try Timetable("0 3 * * *"))
+            var nightly = RecipeService()
+            nightly.add {
+                try await schedule.run(until: gracefulShutdown) { run in
                     report.yield()
                     try await gracefulShutdown()
                     try await run.guarded([.create("/report", [])])
@@ -33,5 +34,15 @@ struct RecipeServiceTests {
             let status = try #require(try await Schedule.status(try await servers.connect(), at: "/nightly"))
             #expect(status.runs.map(\.outcome) == [.succeeded] && status.schedulers.isEmpty)
         }
+    }
+
+    @Test("The first error of a call cancels the other calls, and ends the group", .timeLimit(.minutes(2)))
+    func failure() async throws {
+        struct Failure: Error {}
+        var recipes = RecipeService()
+        recipes.add { try await gracefulShutdown() }
+        recipes.add { throw Failure() }
+        let group = ServiceGroup(services: [recipes], logger: Logger(label: "test"))
+        await #expect(throws: Failure.self) { try await group.run() }
     }
 }

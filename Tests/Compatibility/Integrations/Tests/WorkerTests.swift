@@ -85,13 +85,12 @@ struct WorkerTests {
         for words in [
             "conclave.session.events metric.dimensions=[event=expired]",
             "conclave.call.duration metric.dimensions=[call=create]",
-            "conclave.call.errors metric.dimensions=[call=create,code=NoNode]",
             "conclave.recipe.events metric.dimensions=[recipe=election,event=lost]",
             "conclave.recipe.duration metric.dimensions=[recipe=lock,event=granted]",
         ] {
             #expect(metrics.contains { $0.contains(words) }, "\(words)")
         }
-        #expect(!metrics.contains { $0.contains("/shop") })
+        #expect(!metrics.contains { $0.contains("/shop") || $0.contains("code=NoNode") })
     }
 
     private func token(in line: String) throws -> UInt64 {

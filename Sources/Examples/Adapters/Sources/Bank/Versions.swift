@@ -2,7 +2,7 @@ import Hummingbird
 import Recipes
 
 /// What the routes need from the settings of any version.
-nonisolated protocol BankSettings: ResponseCodable, ConfigurationValue {
+nonisolated protocol BankSettings: ResponseCodable, Sendable {
     init()
     var limit: Int { get set }
 }
@@ -31,8 +31,8 @@ nonisolated struct SecondSettings: BankSettings {
     static func main() async throws {
         let arguments = CommandLine.arguments
         switch arguments.dropFirst(2) {
-        case ["1"]: try await Bank<FirstSettings>(servers: arguments[1]).run()
-        case ["2"]: try await Bank<SecondSettings>(servers: arguments[1]).run()
+        case ["1"]: try await Bank<FirstSettings>.run(servers: arguments[1])
+        case ["2"]: try await Bank<SecondSettings>.run(servers: arguments[1])
         default: print("usage: Bank SERVERS 1|2")
         }
     }

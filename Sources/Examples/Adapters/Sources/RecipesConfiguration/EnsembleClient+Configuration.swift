@@ -4,7 +4,7 @@ import Recipes
 
 nonisolated extension EnsembleClient {
     /// A client as configured. With `config.scoped(to: "conclave")` the variable `CONCLAVE_SERVERS` has the connect string.
-    convenience init(_ config: ConfigReader, instruments: (any ClientInstruments)? = nil) throws {
+    public convenience init(_ config: ConfigReader, instruments: (any ClientInstruments)? = nil) throws {
         var options = ZooKeeperClient.Options(config)
         options.instruments = instruments
         try self.init(connectingTo: config.requiredString(forKey: "servers"), options: options)
@@ -13,7 +13,7 @@ nonisolated extension EnsembleClient {
 
 nonisolated extension ZooKeeperClient.Options {
     /// What is not configured has its default. Times are in seconds.
-    init(_ config: ConfigReader) {
+    public init(_ config: ConfigReader) {
         self.init()
         sessionTimeout = config.int(forKey: "sessionTimeout", as: Duration.self, default: sessionTimeout)
         connectTimeout = config.int(forKey: "connectTimeout", as: Duration.self, default: connectTimeout)

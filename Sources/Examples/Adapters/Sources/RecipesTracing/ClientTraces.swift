@@ -3,8 +3,12 @@ import Recipes
 import Tracing
 
 /// The spans of a client, set as `options.instruments`. They are children of the span in which the program calls.
-nonisolated struct ClientTraces: ClientInstruments {
-    func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)? {
+public nonisolated struct ClientTraces: ClientInstruments {
+    /// Creates instruments that report to the bootstrapped tracer.
+    public init() {}
+
+    /// Starts the span of a call.
+    public func began(_ call: ClientCall) -> (@Sendable (ZooKeeperError?) -> Void)? {
         let span = startSpan(call.name, ofKind: .client)
         span.attributes["conclave.path"] = call.path
         return { error in
@@ -13,7 +17,8 @@ nonisolated struct ClientTraces: ClientInstruments {
         }
     }
 
-    nonisolated(nonsending) func within(
+    /// Runs a step of a recipe in a span.
+    public nonisolated(nonsending) func within(
         _ step: RecipeStep, _ body: nonisolated(nonsending) @Sendable () async -> (any Error)?
     ) async {
         await withSpan(step.name) { span in

@@ -7,8 +7,8 @@ import Synchronization
 /// The key `http.port` is that of the set. Text and bytes are read as they are, everything else as JSON.
 ///
 /// It follows the set while it runs as a service, and keeps the last version during an outage. No value counts as secret.
-nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
-    struct Version: ConfigSnapshot {
+public nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
+    private struct Version: ConfigSnapshot {
         let providerName = "ConfigurationSet"
         let values: ConfigurationSnapshot?
 
@@ -33,7 +33,8 @@ nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
         }
     }
 
-    typealias Handler<Element: Sendable, Return: ~Copyable> =
+    /// Consumes the updates of a watch.
+    public typealias Handler<Element: Sendable, Return: ~Copyable> =
         nonisolated(nonsending) (ConfigUpdatesAsyncSequence<Element, Never>) async throws -> Return
 
     /// Is told the version before, if there is one for it, and the new one.
@@ -43,12 +44,13 @@ nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
     private let state: Mutex<(version: Version, watchers: [Int: Watcher], lastWatcher: Int)>
 
     /// Waits for the current version, so that nothing starts with its defaults by mistake.
-    init(_ set: ConfigurationSet) async throws {
+    public init(_ set: ConfigurationSet) async throws {
         self.set = set
         state = Mutex((Version(values: try await set.current()), [:], 0))
     }
 
-    func run() async throws {
+    /// Follows the set until a graceful shutdown.
+    public func run() async throws {
         try await cancelWhenGracefulShutdown { [self] in
             for try await values in set.updates {
                 let new = Version(values: values)
@@ -58,19 +60,24 @@ nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
         }
     }
 
-    var providerName: String { snapshot().providerName }
+    /// The name in diagnostics.
+    public var providerName: String { snapshot().providerName }
 
-    func snapshot() -> any ConfigSnapshot { state.withLock { $0.version } }
+    /// Returns the last version that has arrived.
+    public func snapshot() -> any ConfigSnapshot { state.withLock { $0.version } }
 
-    func value(forKey key: AbsoluteConfigKey, type: ConfigType) throws -> LookupResult {
+    /// Returns a value of the last version, without a request.
+    public func value(forKey key: AbsoluteConfigKey, type: ConfigType) throws -> LookupResult {
         try snapshot().value(forKey: key, type: type)
     }
 
-    func fetchValue(forKey key: AbsoluteConfigKey, type: ConfigType) async throws -> LookupResult {
+    /// Reads the latest value from the servers.
+    public func fetchValue(forKey key: AbsoluteConfigKey, type: ConfigType) async throws -> LookupResult {
         try await Version(values: set.current(consistency: .latest)).value(forKey: key, type: type)
     }
 
-    nonisolated(nonsending) func watchValue<Return: ~Copyable>(
+    /// Reports the value of a key, and then each change of it.
+    public nonisolated(nonsending) func watchValue<Return: ~Copyable>(
         forKey key: AbsoluteConfigKey, type: ConfigType,
         updatesHandler: Handler<Result<LookupResult, any Error>, Return>
     ) async throws -> Return {
@@ -81,7 +88,8 @@ nonisolated final class ConfigurationSetProvider: ConfigProvider, Service {
         }
     }
 
-    nonisolated(nonsending) func watchSnapshot<Return: ~Copyable>(
+    /// Reports the current version, and then each new one.
+    public nonisolated(nonsending) func watchSnapshot<Return: ~Copyable>(
         updatesHandler: Handler<any ConfigSnapshot, Return>
     ) async throws -> Return {
         try await watch(updatesHandler) { _, new in new }

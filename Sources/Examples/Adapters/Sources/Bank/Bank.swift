@@ -1,35 +1,53 @@
 import Hummingbird
 import Logging
 import Recipes
+import RecipesLifecycle
+import RecipesLogging
 import ServiceLifecycle
 
-/// An HTTP service with a lock for each account, a job that runs in one replica, and live settings.
+/// An HTTP service with a lock for each account, live settings, three consumers, and a loop that runs in one replica.
 nonisolated struct Bank<Settings: BankSettings> {
     let ensemble: EnsembleClient
     let settings: LiveConfiguration<Settings>
-    let interest: Singleton
-    let logger = Logger(label: "bank")
+    let billing: Singleton
+    let logger: Logger
 
-    init(servers: String) throws {
-        ensemble = try EnsembleClient(connectingTo: servers, options: .init(instruments: logger))
-        settings = LiveConfiguration(
-            ensemble, at: "/bank/settings", default: Settings(), options: .init(historyLimit: 10))
-        interest = Singleton(ensemble, at: "/bank/interest")
+    /// Serves on a free port of the loopback interface until SIGTERM or SIGINT.
+    static func run(servers: String) async throws {
+        let logger = Logger(label: "bank")
+        var options = ZooKeeperClient.Options(instruments: ClientLog(logger: logger))
+        options.maximumWaitersPerPath = 4
+        try await withEnsembleClient(connectingTo: servers, options: options) { ensemble in
+            let settings = LiveConfiguration(
+                ensemble, at: "/bank/settings", default: Settings(), options: .init(historyLimit: 10))
+            let billing = Singleton(ensemble, at: "/billing")
+            try await Bank(ensemble: ensemble, settings: settings, billing: billing, logger: logger).serve()
+        }
     }
 
-    /// Serves on a free port of the loopback interface until SIGTERM.
-    func run() async throws {
-        var application = Application(
+    private func serve() async throws {
+        let application = Application(
             router: router(), configuration: .init(address: .hostname("127.0.0.1", port: 0)), logger: logger)
-        let job = RecipeService { [interest, logger] end in
-            try await interest.run(until: end) { term in
-                logger.info("pays interest with token \(term.token)")
-                try await end()
+        var recipes = RecipeService()
+        for name in ["orders", "mails", "exports"] {
+            recipes.add {
+                try await DistributedQueue<Int>(ensemble, at: "/jobs/\(name)").consume(until: gracefulShutdown) { job in
+                    logger.info("begins a job of \(name)")
+                    try await Task.sleep(for: .seconds(job.item))  // stands for the work
+                }
             }
         }
-        // Services stop in reverse order, so the client stays open until the job has ended.
-        application.addServices(ensemble, job)
-        try await application.runService()
+        recipes.add {
+            try await billing.run(until: gracefulShutdown) { term in
+                logger.info("bills with token \(term.token)")
+                try await gracefulShutdown()
+            }
+        }
+        recipes.add { try await application.run() }
+        var group = ServiceGroupConfiguration(services: [recipes], logger: logger)
+        group.gracefulShutdownSignals = [.sigterm, .sigint]
+        group.maximumGracefulShutdownDuration = .seconds(20)
+        try await ServiceGroup(configuration: group).run()
     }
 
     private func router() -> Router<BasicRequestContext> {
@@ -38,7 +56,7 @@ nonisolated struct Bank<Settings: BankSettings> {
         router.get("ready") { [ensemble] _, _ -> HTTPResponse.Status in
             ensemble.isConnected ? .ok : .serviceUnavailable
         }
-        router.get("leader") { [interest] _, _ in "\(interest.isLeader)" }
+        router.get("leader") { [billing] _, _ in "\(billing.isLeader)" }
         router.post("withdrawals") { [ensemble, settings] request, _ -> String in
             let account = try request.uri.queryParameters.require("account")
             let lock = DistributedLock(ensemble, at: "/bank/accounts/" + DistributedLock.nodeName(for: account))
@@ -64,7 +82,7 @@ nonisolated struct Bank<Settings: BankSettings> {
     }
 }
 
-/// Answers 503 during an outage, and 409 if a wait ran out because another request holds the lock.
+/// Answers 503 during an outage or an overload, and 409 if a wait ran out because another request holds the lock.
 private nonisolated struct CoordinationErrors: RouterMiddleware {
     @concurrent func handle(
         _ request: Request, context: BasicRequestContext,
@@ -72,7 +90,7 @@ private nonisolated struct CoordinationErrors: RouterMiddleware {
     ) async throws -> Response {
         do {
             return try await next(request, context)
-        } catch let error as ZooKeeperError where error.isUnavailable {
+        } catch let error as ZooKeeperError where error.isUnavailable || error.code == .throttled {
             throw HTTPError(.serviceUnavailable)
         } catch let error as ZooKeeperError where error.code == .deadlineExceeded {
             throw HTTPError(.conflict)

@@ -1,0 +1,30 @@
+// swift-service-lifecycle: runs a client and its recipes in a ServiceGroup.
+import Recipes
+import ServiceLifecycle
+
+/// Runs all long-running calls of a program as one service, so that a graceful shutdown reaches them at once.
+///
+/// A `ServiceGroup` stops its services one after another. If each recipe were a service, the recipes that wait for
+/// their turn would go on taking jobs.
+public nonisolated struct RecipeService: Service {
+    private var calls: [@Sendable () async throws -> Void] = []
+
+    /// Creates a service without any calls.
+    public init() {}
+
+    /// Adds a call that returns after a graceful shutdown, such as `consume(until: gracefulShutdown)`.
+    public mutating func add(_ call: @escaping @Sendable () async throws -> Void) { calls.append(call) }
+
+    /// Runs the calls until all have returned. The first error cancels the other calls, and is thrown.
+    public func run() async throws {
+        try await withThrowingTaskGroup { group in
+            for call in calls { group.addTask { try await call() } }
+            for try await _ in group {}
+        }
+    }
+}
+
+nonisolated extension EnsembleClient: @retroactive Service {
+    /// Closes the client at a graceful shutdown. List it first in the group, so that it stops after its recipes.
+    public func run() async throws { try await run(until: gracefulShutdown) }
+}

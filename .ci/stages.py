@@ -125,6 +125,9 @@ STAGES = [
         f"{SIMULATE} --replay 270103415934 --profile clocks --recipes all --lines 1",
         # In this run, a newcomer without data has the id under which a newcomer of another rollout follows.
         f"{SIMULATE} --replay 6086 --profile everything --rollouts --lines 1",
+        # In the first run, a client sends no write while the cluster heals. In the second, a follower lags behind its
+        # leader when that one hangs.
+        *(f"{SIMULATE} --replay {seed} --profile physics --lines 1" for seed in (892815719107, 892815724625)),
         # In these runs, many calls time out behind a slow holder.
         *(f"{SIMULATE} --recovery --replay {seed}" for seed in (2404, 2436, 25460, 42212, 270104080918)),
         f"{SIMULATE} --operator --enumerate 2",

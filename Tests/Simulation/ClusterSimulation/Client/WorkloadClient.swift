@@ -46,6 +46,7 @@ package struct WorkloadClient: SimulatedClient {
     var refusals = 0
     package internal(set) var record = Record()
     package internal(set) var answeredWrites = 0
+    package var sentWrites: Int? { record.operations.count(where: \.isWrite) }
     /// The data that the client's judge needs in addition to the record.
     package struct Journal: Sendable {
         /// The persistent and recursive watches, with their events.

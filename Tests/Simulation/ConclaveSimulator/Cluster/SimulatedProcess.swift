@@ -62,6 +62,8 @@ package protocol SimulatedClient: SimulatedProcess {
     var record: ClientRecord<Model.Request, Model.Response, Model.WatchKey> { get }
     /// The number of writes that were answered, with success or with an error. It never decreases.
     var answeredWrites: Int { get }
+    /// The number of writes that were sent, or `nil` for a client that always tries to write.
+    var sentWrites: Int? { get }
 
     /// Ends the workload. The client sends only one last write and one last read, whose answers show that all earlier
     /// requests are over.
@@ -88,4 +90,8 @@ extension SimulatedClient {
 
 extension SimulatedClient where Journal == Void {
     package var journal: Void { () }
+}
+
+extension SimulatedClient {
+    package var sentWrites: Int? { nil }
 }

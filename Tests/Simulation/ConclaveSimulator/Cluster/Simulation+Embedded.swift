@@ -13,7 +13,7 @@ extension Simulation {
         let server = process % options.servers
         let client = options.servers + server
         guard !world.processes[server].isUp else { return }
-        if phase != .safety { writesBeforeHealing[server] = 0 }
+        if phase != .safety { writesBeforeHealing[server] = (0, nil) }
         // A disk failure stops only the server, and the replica starts it again while the client goes on.
         if !world.processes[client].isUp { start(client) }
         start(server)

@@ -63,7 +63,7 @@ extension Simulation {
                     .restart, process, stamp: 0, at: world.time + world.networkRandom.below(100_000_000))
             }
         }
-        writesBeforeHealing = clients.map { $0?.answeredWrites ?? 0 }
+        writesBeforeHealing = clients.map { ($0?.answeredWrites ?? 0, $0?.sentWrites) }
     }
 
     private var mustServe: [Int] {
@@ -71,13 +71,21 @@ extension Simulation {
     }
     private var isResized: Bool { world.rollout?.isComplete ?? (!options.resizes || world.view.resizings >= 3) }
 
-    /// Whether there is a leader that all servers follow, and each client has had a write answered since healing began.
+    /// Whether there is a leader that all servers follow, and no client still owes a write.
     private var isHealed: Bool {
         guard isResized, world.view.leader != nil, mustServe.allSatisfy({ world.view.servers[$0].applied != nil })
         else {
             return false
         }
-        return clients.indices.allSatisfy { (clients[$0]?.answeredWrites ?? 0) > writesBeforeHealing[$0] }
+        return !clients.indices.contains(where: owesWrite)
+    }
+
+    /// Whether the client has had no write answered since healing began. At the deadline, that counts only if it has
+    /// sent one. A client that cannot send at all is still found, because `finish(world:)` demands a last write.
+    private func owesWrite(_ index: Int) -> Bool {
+        let (client, before) = (clients[index], writesBeforeHealing[index])
+        guard client?.answeredWrites ?? 0 <= before.answered else { return false }
+        return world.time < phaseDeadline || before.sent == nil || client?.sentWrites != before.sent
     }
 
     /// Whether all clients have finished and all servers have applied the whole committed history.
@@ -112,8 +120,7 @@ extension Simulation {
             }
         }
         for client in clients.indices {
-            let answered = clients[client]?.answeredWrites ?? 0
-            if phase == .healing, answered <= writesBeforeHealing[client] {
+            if phase == .healing, owesWrite(client) {
                 missing.append("client \(client + 1) has had no write answered")
             } else if phase == .settling, clients[client]?.isFinished != true {
                 missing.append("client \(client + 1) \(clients[client]?.unfinished ?? "is down")")

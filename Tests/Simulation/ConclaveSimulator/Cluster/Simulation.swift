@@ -37,7 +37,7 @@ package struct Simulation<Server: SimulatedServer, Client: SimulatedClient> {
     var nextInvitedFault: Int64 = 0
     var activeFaults: [Int: ActiveFault] = [:]
     /// For each client, the number of its writes that had been answered when healing began.
-    var writesBeforeHealing: [Int] = []
+    var writesBeforeHealing: [(answered: Int, sent: Int?)] = []
     var healingBegan: Int64 = 0
     var healedAfter: Int64 = 0
     var eventCount = 0

@@ -52,7 +52,8 @@ extension Simulation {
         let work =
             physics.nanoseconds(forBytes: 2 * (1 << 20) / Physics.scale) + (100 - physics.processorPercent) * 5_000_000
         let syncs = physics.slowSyncs?.failoverMilliseconds ?? 0
-        let limit = (1_000 + 7 * physics.roundTripMilliseconds + syncs) * 1_000_000 + work
+        // A follower can notice that its leader is silent only when it has received all that the leader has sent.
+        let limit = (1_000 + 7 * physics.roundTripMilliseconds + syncs) * 1_000_000 + work + world.lag(behind: target)
         let isStarving = fault.kind == .slowProcess
         let until = min(world.time + fault.lastsMilliseconds * 1_000_000, options.safetyMilliseconds * 1_000_000)
         world.stability.strike(
@@ -67,7 +68,8 @@ extension Simulation {
 }
 
 extension FaultPlan {
-    /// Followers die and come back or hang, and now and then the leader hangs or starves. `slowProcess` stands for starvation.
+    /// Followers die and come back or hang, and now and then the leader hangs or starves. `slowProcess` stands for
+    /// starvation.
     static func withPhysics(using random: inout SeededRandom, _ safetyMilliseconds: Int64) -> FaultPlan {
         var faults: [PlannedFault] = []
         var time = random.between(3_000...7_000)

@@ -48,6 +48,18 @@ extension World {
         return true
     }
 
+    /// Returns for how long links with limited bandwidth will still be busy with what this server has sent to others.
+    func lag(behind server: Int) -> Int64 {
+        guard options.physics?.bitsPerSecond != nil else { return 0 }
+        return ends.indices.reduce(0) { longest, end in
+            let to = Int(ends[end].process)
+            guard ends[end].state == .open, to < options.servers, ends[end ^ 1].process == server else {
+                return longest
+            }
+            return max(longest, ends[end].lastArrival - time - distance(server, to))
+        }
+    }
+
     /// Lets a proxy accept a connection and open its own connection to the server, which takes one and a half round
     /// trips.
     /// - Returns: whether there is a proxy.

@@ -27,7 +27,7 @@ package struct MemberSurvey: Sendable {
             switch self {
             case .asksForOthers(let entry, let others):
                 "\(entry) asks for \(others.map(\.description).joined(separator: ","))"
-            case .silent(let entry): "\(entry) does not answer, or runs a release that cannot change members"
+            case .silent(let entry): "\(entry) does not answer"
             case .hasNotJoined(let entry): "\(entry) has not joined this ensemble under that name"
             case .isBehind(let entry): "\(entry) has not caught up"
             case .noMajority: "too few members have caught up for a majority of both lists"

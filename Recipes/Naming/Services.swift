@@ -21,7 +21,7 @@ import ConclaveSystem
 ///   are containers.
 /// - **Lost connections**: calls wait until the connection is back. A node that another client deletes is recreated.
 /// - **Session loss**: the server removes the node. With an `EnsembleClient` the next session registers again. A
-///   `ZooKeeperClient` has only one session, so ``Services/Registration/ended()`` reports the loss.
+///   `ZooKeeperClient` has only one session, so ``ServiceRegistration/ended()`` reports the loss.
 /// - **Cancellation** while registering leaves nothing behind.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.
 /// - **Source**: Curator's `ServiceDiscovery`.
@@ -57,7 +57,7 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     ///   behind.
     public func register(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil
-    ) async throws -> Services<Metadata>.Registration {
+    ) async throws -> ServiceRegistration<Metadata> {
         var instance = instance
         if instance.registeredMilliseconds == 0 {
             instance.registeredMilliseconds = sessions.runtime.wallTime.milliseconds
@@ -70,7 +70,7 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
         try await keeper.begin(by: Deadline(after: timeout, on: sessions.runtime)) {
             replaceableSessions?.contains($0.ephemeralOwner) == false ? .refuse("the id is taken") : .laterWins($0)
         }
-        return Services.Registration(instance, keeper)
+        return ServiceRegistration(instance, keeper)
     }
 
     /// Registers an instance, runs the body, and ends the registration.
@@ -79,7 +79,7 @@ public struct Services<Metadata: Codable & Sendable>: Sendable {
     /// exclusive right.
     public func withRegistration<R>(
         _ instance: ServiceInstance<Metadata>, timeout: Duration? = nil,
-        _ body: (Services<Metadata>.Registration) async throws -> R
+        _ body: (ServiceRegistration<Metadata>) async throws -> R
     ) async throws -> R {
         let registration = try await register(instance, timeout: timeout)
         do {

@@ -16,7 +16,7 @@ public struct Zxid: RawRepresentable, Hashable, Comparable, Sendable {
     }
 
     /// The zxid that precedes every transaction.
-    public static let zero = Zxid(rawValue: 0)
+    package static let zero = Zxid(rawValue: 0)
 
     /// The epoch of the leader that proposed the transaction.
     public var epoch: UInt32 { UInt32(truncatingIfNeeded: rawValue >> 32) }

@@ -29,7 +29,7 @@ extension LocalQuorum {
 
     /// Returns whether a server is in read-only mode because it has no leader.
     /// - Throws: `.badArguments` if there is no such server.
-    public func isReadOnly(_ id: ServerID) throws(ZooKeeperError) -> Bool { try member(id).role == .readOnly }
+    package func isReadOnly(_ id: ServerID) throws(ZooKeeperError) -> Bool { try member(id).role == .readOnly }
 
     /// Waits until a server is in read-only mode, which never happens without ``Modes/readOnly``.
     ///

@@ -20,7 +20,7 @@ func addServices(to table: Table) {
     services.row("names()", .read, given: registered) { try await check($0.names() == [$1.name]) }
     services.row("instances(of:)", .read, given: registered) { try await check($0.instances(of: $1.name).count == 1) }
 
-    let registration = table.handle("Services.Registration") { try await services($0).register(instance($0)) }
+    let registration = table.handle("ServiceRegistration") { try await services($0).register(instance($0)) }
     var updating = Conduct.write
     // While the next session registers it again.
     updating.outage = .succeeds(or: .unreachable, .sessionExpired, .noNode)

@@ -52,7 +52,7 @@ struct AbandonedSessionTests {
     func registration() async throws {
         try await TestServer.run { server in
             let ensemble = try EnsembleClient(connectingTo: server.connectString)
-            var registrations: [Services<String>.Registration] = []
+            var registrations: [ServiceRegistration<String>] = []
             for number in 0..<30 {
                 let instance = ServiceInstance<String>(service: "shop", id: "\(number)", address: "a")
                 registrations.append(try await Services<String>(ensemble, at: "/services").register(instance))

@@ -67,7 +67,7 @@ struct ServiceDiscoveryTests {
     func dropped() async throws {
         try await Live.run { live in
             let services = Services<Place>(try await live.connect(), at: live.path)
-            var one: Services<Place>.Registration? = try await services.register(Self.instance("1"))
+            var one: ServiceRegistration<Place>? = try await services.register(Self.instance("1"))
             #expect(one?.isRegistered == true)
             let isAlive = { [weak one] in one != nil }
             one = nil

@@ -4,7 +4,7 @@ import ConclaveCore
 /// session.
 ///
 /// If two sessions register the same instance, the later one wins and the earlier one is told. A node that another
-/// client removes is created again. Source: documentation of `Services.Registration`.
+/// client removes is created again. Source: documentation of `ServiceRegistration`.
 struct Registrations: RecipeJudge {
     static let name = "services: who is said to be registered is"
 

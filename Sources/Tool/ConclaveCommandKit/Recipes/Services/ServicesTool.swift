@@ -122,7 +122,7 @@ package enum ServicesTool: ToolCommand {
             var services = Directory(client, at: arguments.text(base) ?? "/services")
             // A registration that another client has made during the outage is newer, and stays.
             services.replaceableSessions = ownSessions
-            let ending: Services<[String: String]>.Registration.Ending
+            let ending: ServiceRegistration<[String: String]>.Ending
             do {
                 ending = try await services.withRegistration(instance, timeout: timeout) { registration in
                     ownSessions = [client.sessionID]

@@ -1,5 +1,6 @@
 import ConclaveConsensus
 import ConclaveCore
+import ConclaveStorage
 import ConclaveTree
 import ConclaveWire
 import Testing

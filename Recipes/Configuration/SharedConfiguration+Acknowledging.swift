@@ -36,11 +36,16 @@ extension SharedConfiguration {
     public func follow(
         as subscriber: String, until end: (@Sendable () async throws -> Void)? = nil,
         _ apply: (SharedConfiguration<Value>.Revision) async throws -> Void
-    ) async throws {
-        try await RepeatedBody.track { runs in
-            try await GracefulShutdown.run(at: end) { grace in
-                try await follow(as: subscriber, grace) { revision in try await runs.run { try await apply(revision) } }
+    ) async throws(ZooKeeperError) {
+        do {
+            try await RepeatedBody.track { runs in
+                try await GracefulShutdown.run(at: end) { grace in
+                    try await follow(as: subscriber, grace) { next in try await runs.run { try await apply(next) } }
+                }
             }
+        } catch {
+            // The errors of `apply` become refusals, so any other error is a cancellation.
+            if let error = error as? ZooKeeperError { throw error }
         }
     }
 

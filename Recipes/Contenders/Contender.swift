@@ -15,7 +15,8 @@ public struct Contender: Hashable, Sendable {
     package let sinceMilliseconds: Int64
     /// The session that owns the contender's node.
     public let session: SessionID
-    /// The fencing token with which the contender holds, or will hold.
+    /// The fencing token with which the contender holds, or will hold. An observer of an election can see it fall
+    /// after a hand-over, so fence with the token of the leader's own term.
     public let token: FencingToken
     /// The path of the contender's node.
     public let path: String

@@ -119,12 +119,14 @@ package enum CommandsTool: ToolCommand {
                 return CommandOutcome("printed")
             }
         }
-        try await withTaskCancellationHandler {
-            try await task.value
+        let result = await withTaskCancellationHandler {
+            await task.result
         } onCancel: {
             task.cancel()
         }
-        guard await counter.count == limit else { throw ZooKeeperError(.cancelled) }
+        guard await counter.count != limit else { return }
+        try result.get()
+        throw ZooKeeperError(.cancelled)
     }
 
     private actor Counter {

@@ -22,7 +22,7 @@ struct ExportedNamesTests {
         QueueEntry.self, (any QueueItem).self, QueueLayout.self, QueuePosition.self, ReadConsistency.self,
         ReadOperation.self, ReadResult.self, ReadWriteLock.self, RecipeEvent.self, RecipeStep.self, RestartPolicy.self,
         RetryPauses.self, Schedule.self, Sequencer.self, SequentialIDs.self, ServiceInstance<String>.self,
-        ServicePicker<String>.self, Services<String>.self, SessionID.self, (any SessionSource).self, SessionState.self,
+        ServicePicker<String>.self, ServiceRegistration<String>.self, Services<String>.self, SessionID.self, (any SessionSource).self, SessionState.self,
         SessionTicket.self, SharedConfiguration<String>.self, SharedCounter.self, SharedQueue<String>.self,
         SharedValue<String>.self, Singleton.self, Stat.self, SubtreeCache.self, Timetable.self, Watch.self,
         WatchEvent.self, WorkerSlots.self, WriteOperation.self, ZooKeeperClient.self, ZooKeeperError.self, Zxid.self,

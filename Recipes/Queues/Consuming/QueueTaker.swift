@@ -80,7 +80,7 @@ struct QueueTaker<Item: Sendable>: QueuePart {
                 let chosen = drawn
                 let taken = try await settle(&drawn) { () async throws(ZooKeeperError) in
                     let removals = chosen.flatMap { nodes.removal(of: $0.candidate, acl: settings.acl) }
-                    _ = try await transactions.performOnce(taking: chosen.map(\.candidate)) { removals }
+                    _ = try await transactions.performOnce(taking: chosen.map(\.candidate)) { _ in removals }
                     return chosen
                 }
                 if let taken { return taken }

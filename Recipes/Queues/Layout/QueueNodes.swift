@@ -19,7 +19,7 @@ import RecipeLayouts
 /// │  └─ 1799400/16/123-qn-0000000040   empty: that item is due at the millisecond 1799400016123
 /// ├─ _failures
 /// │  └─ qn-0000000000-why  the `ItemRecord` of the dead letter with this name
-/// ├─ _limit                written by every put into a queue with a limit; see `QueueRoom`
+/// ├─ _limit                orders the puts into a queue with a limit; see `QueueRoom`
 /// ├─ _stamp
 /// │  └─ 1000003f5          the `czxid` of the queue's node; see `QueueStamp`
 /// ├─ takers                a lock that orders the consumers waiting for an item

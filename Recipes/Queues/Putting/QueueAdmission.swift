@@ -3,18 +3,43 @@ import RecipeLayouts
 
 /// The free places of a queue with a limit, as of one version of the queue's node `_limit`.
 ///
-/// Every transaction that fills such a place also writes that node, on the condition that it still has this version. So
-/// of two producers that have counted the same free place, only one gets it.
+/// A transaction that fills such a place also writes that node, on the condition that it still has this version. So of
+/// two producers that have counted the same free place, only one gets it.
+///
+/// That makes producers race, which is needless while there is a *share* of places for each of them. A put that stays
+/// within the share of its ``QueueMark`` therefore only checks the version. The limit still holds. Consider the latest
+/// count on which such a put has relied: after it, each mark that it has seen can add one share at most, and one
+/// further transaction can write `_limit`, which voids all shares. That count has found room for all of these.
 struct QueueRoom: Hashable {
+    struct Share: Hashable {
+        /// The mark as it was before the count. Any other use of the mark voids the share.
+        var mark: QueueMark
+        var places: Int
+    }
+
     var places: Int
     /// The version of the node `_limit`, which is never -1; `nil` if the node does not exist.
     var version: Int32?
     /// Whether the places are a producer's credit, so that the queue may have more.
     var isCredit = false
+    var share: Share?
 
-    func reservation(in nodes: QueueNodes, acl: [ACL]) -> WriteOperation {
+    /// Gives `mark` a share if there is room for the shares of all the queue's `marks`, and for one more transaction.
+    mutating func offerShare(to mark: QueueMark, among marks: Int, limit: Int) {
+        let batch = RecipeLimits.putBatch.value
+        let size = min(batch, limit / 32)
+        if version != nil, places >= marks * size + batch { share = Share(mark: mark, places: size) }
+    }
+
+    /// Returns whether a transaction with this mark can put `count` items without voiding the room of others.
+    func isShared(by mark: QueueMark, putting count: Int) -> Bool {
+        share.map { $0.mark == mark && count <= $0.places } ?? false
+    }
+
+    func reservation(in nodes: QueueNodes, acl: [ACL], isShared: Bool = false) -> WriteOperation {
         precondition(version != -1, "A write with the version -1 would not be conditional.")
-        return version.map { .setData(nodes.limit, [], version: $0) } ?? .create(nodes.limit, [], acl: acl)
+        guard let version else { return .create(nodes.limit, [], acl: acl) }
+        return isShared ? .check(nodes.limit, version: version) : .setData(nodes.limit, [], version: version)
     }
 }
 
@@ -28,23 +53,31 @@ struct QueueAdmission {
     private var written: Int32?
 
     /// Returns the credit if it covers `count` items. Otherwise the caller has to count the queue.
-    mutating func takeCredit(for count: Int, limit: Int) -> QueueRoom? {
-        guard let credit = credit.take(), hasSequenceNumbers, credit.limit == limit, credit.room.places >= count else {
-            return nil
-        }
+    ///
+    /// - Parameter mark: the mark that the put will use, if that exists already.
+    mutating func takeCredit(for count: Int, limit: Int, mark: QueueMark? = nil) -> QueueRoom? {
+        guard let credit = credit.take(), hasSequenceNumbers, credit.limit == limit, credit.room.places >= count,
+            credit.room.share == nil || credit.room.share?.mark == mark
+        else { return nil }
         return credit.room
     }
 
-    /// Records that `count` items were put into `room`.
-    mutating func filled(_ count: Int, of room: QueueRoom, limit: Int) {
+    /// Records that `count` items were put into `room`, or into its share.
+    mutating func filled(_ count: Int, of room: QueueRoom, limit: Int, isShared: Bool = false) {
         precondition(count <= room.places, "More items were put than the counted room had places.")
-        let (left, version) = (room.places - count, room.version.map { $0 &+ 1 } ?? 0)
+        // The credit is small, because producers without a limit, and those of other libraries, do not void it.
+        let left = room.places - count
+        let places = room.isCredit ? left : min(RecipeLimits.putCredit.value, left / 16)
+        if isShared, var share = room.share {
+            (share.mark, share.places) = (share.mark.used, share.places - count)
+            let places = min(places, share.places)
+            credit = (QueueRoom(places: places, version: room.version, isCredit: true, share: share), limit)
+            return
+        }
         // Another producer's put voids a credit, so a session that has just seen one gets none.
-        let isAlone = written == nil || written == room.version
+        let (isAlone, version) = (written == nil || written == room.version, room.version.map { $0 &+ 1 } ?? 0)
         written = version
         guard isAlone, version != -1 else { return }
-        // The credit is small, because producers without a limit, and those of other libraries, do not void it.
-        let places = room.isCredit ? left : min(RecipeLimits.putCredit.value, left / 16)
         credit = (QueueRoom(places: places, version: version, isCredit: true), limit)
     }
 

@@ -24,11 +24,12 @@ final class QueuePutter: QueuePart {
 
     /// Counts the free places, retrying after lost connections.
     ///
+    /// - Parameter mark: an existing mark that should get a share of the places.
     /// - Returns: the places, and whether the queue's node is missing.
     /// - Throws: `sequenceExhausted`, or the error of a request.
-    func countRoom() async throws(ZooKeeperError) -> (room: QueueRoom, isFirst: Bool) {
+    func countRoom(for mark: QueueMark? = nil) async throws(ZooKeeperError) -> (room: QueueRoom, isFirst: Bool) {
         let length = try await makeAttempt().until { () async throws(ZooKeeperError) -> QueueLength? in
-            let length = try await QueueLength(of: nodes, client)
+            let length = try await QueueLength(of: nodes, client, countsMarks: mark != nil)
             guard length.limitVersion == -1 else { return length }
             // No write can be conditional on this version, so step over it. An extra write only causes a new count.
             try await client.setData(at: nodes.limit, to: [])
@@ -36,7 +37,9 @@ final class QueuePutter: QueuePart {
         }
         hasSeenPin.store(length.hasPin, ordering: .relaxed)
         try requireSequenceNumbers(length.queue)
-        let room = QueueRoom(places: (settings.limit ?? .max) - length.count, version: length.limitVersion)
+        let limit = settings.limit ?? .max
+        var room = QueueRoom(places: limit - length.count, version: length.limitVersion)
+        if let mark, let marks = length.marks { room.offerShare(to: mark, among: marks, limit: limit) }
         return (room, length.queue == nil)
     }
 
@@ -178,7 +181,7 @@ final class QueuePutter: QueuePart {
             if let limit = settings.limit {
                 try await send(&open, within: limit)
             } else {
-                try await send(&open, reserving: nil, isFirst: tickets.contains(where: \.call.isFirst))
+                _ = try await send(&open, reserving: nil, isFirst: tickets.contains(where: \.call.isFirst))
             }
             for ticket in open { ticket.answer(.success(true)) }
         } catch {
@@ -198,9 +201,9 @@ final class QueuePutter: QueuePart {
         func count() -> Int { tickets.reduce(0) { $0 + $1.call.creates.count } }
         var backoff = ConflictBackoff(on: client.runtime, isHot: true)
         while true {
-            let wanted = count()
-            let credit = producer.admission.withLock { $0.takeCredit(for: wanted, limit: limit) }
-            let (room, isFirst) = if let credit { (credit, false) } else { try await countRoom() }
+            let (wanted, mark) = (count(), transactions.marks.next)
+            let credit = producer.admission.withLock { $0.takeCredit(for: wanted, limit: limit, mark: mark) }
+            let (room, isFirst) = if let credit { (credit, false) } else { try await countRoom(for: mark) }
             backoff.willWrite(with: client)
             var (places, admitted) = (room.places, [BatchTicket<QueuePut<Kind>>]())
             for ticket in tickets where ticket.isAwaited {
@@ -214,28 +217,39 @@ final class QueuePutter: QueuePart {
             tickets = admitted
             guard !tickets.isEmpty else { return }
             do throws(ZooKeeperError) {
-                try await send(&tickets, reserving: room, isFirst: isFirst)
+                let isShared = try await send(&tickets, reserving: room, isFirst: isFirst)
                 let filled = count()
-                return producer.admission.withLock { $0.filled(filled, of: room, limit: limit) }
+                return producer.admission.withLock { $0.filled(filled, of: room, limit: limit, isShared: isShared) }
             } catch let error where nodes.isTakenRoom(error) {
                 await backoff.conflicted()
+                // Only a producer whose mark exists can get a share. If this write fails, the next count says why.
+                if transactions.marks.next == nil, limit > Self.batchLimit {
+                    _ = try? await transactions.performOnce { _ in [] }
+                }
             }
         }
     }
 
     /// Sends one transaction, and leaves in `tickets` the calls whose items it had.
+    ///
+    /// - Returns: whether the items went into the room's share.
     private func send<Kind>(
         _ tickets: inout [BatchTicket<QueuePut<Kind>>], reserving room: QueueRoom?, isFirst: Bool
-    ) async throws(ZooKeeperError) {
+    ) async throws(ZooKeeperError) -> Bool {
         let padding = QueuePadding.padding(for: tickets.flatMap(\.call.creates), rootBytes: client.chroot.utf8.count)
         let acl = try await acl(forReserving: room)
-        let reservation = room.map { [$0.reservation(in: nodes, acl: acl)] } ?? []
-        let results = try await transactions.performOnce(padding: padding, isFirst: isFirst, parentsACL: acl) {
+        var isShared = false
+        let results = try await transactions.performOnce(padding: padding, isFirst: isFirst, parentsACL: acl) { mark in
             tickets = tickets.filter(\.isAwaited)
-            return reservation + tickets.flatMap(\.call.creates)
+            let creates = tickets.flatMap(\.call.creates)
+            guard let room else { return creates }
+            isShared = room.isShared(by: mark, putting: creates.count)
+            return [room.reservation(in: nodes, acl: acl, isShared: isShared)] + creates
         }
-        guard case .created(let path, _)? = results?.last, let sequence = ContenderName(path)?.sequence else { return }
-        producer.admission.withLock { $0.received(sequence: sequence) }
+        if case .created(let path, _)? = results?.last, let sequence = ContenderName(path)?.sequence {
+            producer.admission.withLock { $0.received(sequence: sequence) }
+        }
+        return isShared
     }
 
     // MARK: - Waiting for room

@@ -9,10 +9,18 @@ import Synchronization
 package struct QueueMark: Hashable, Sendable {
     package let path: String
     package var exists: Bool
+    private var uses = 0
 
     package init(path: String, exists: Bool = false) {
         self.path = path
         self.exists = exists
+    }
+
+    /// The mark after a transaction has written it.
+    var used: QueueMark {
+        var mark = self
+        (mark.exists, mark.uses) = (true, uses &+ 1)
+        return mark
     }
 
     /// Returns the operation that stores the attempt's id in the mark.
@@ -42,6 +50,9 @@ final class QueueMarkPool: Sendable {
         // Delete the marks now, because the session may live much longer and its other queues do not reuse them.
         for mark in state.withLock({ $0.free }) { delete(mark) }
     }
+
+    /// The mark that ``take()`` would return, if its node exists.
+    var next: QueueMark? { state.withLock { $0.free.last }.flatMap { $0.exists ? $0 : nil } }
 
     func take() -> QueueMark {
         state.withLock { state in

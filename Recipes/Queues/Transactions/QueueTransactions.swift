@@ -10,7 +10,7 @@ final class QueueTransactions: QueuePart {
     let client: ZooKeeperClient
     let settings: QueueSettings
     let reader: QueueReader
-    private let marks: QueueMarkPool
+    let marks: QueueMarkPool
 
     init(_ reader: QueueReader) {
         (client, settings, self.reader) = (reader.client, reader.settings, reader)
@@ -81,13 +81,13 @@ final class QueueTransactions: QueuePart {
     ///   - padding: the number of bytes to add to the request; see ``QueuePadding``.
     ///   - taking: the items that the transaction removes. If it was applied but the call is cancelled, they are
     ///     restored in the background.
-    ///   - operations: called each time the transaction is sent.
+    ///   - operations: called with the mark each time the transaction is sent.
     /// - Returns: the results; `nil` if the transaction was applied but its reply was lost.
     /// - Throws: an error whose outcome is unknown if the transaction may have been applied. If the session has
     ///   expired, its cause is ``UnknownOutcome``, which keeps the call from being repeated on the next session.
     func performOnce(
         padding: Int = 0, taking: [QueueCandidate] = [], isFirst: Bool = false, parentsACL: [ACL]? = nil,
-        _ operations: () -> [WriteOperation]
+        _ operations: (QueueMark) -> [WriteOperation]
     ) async throws(ZooKeeperError) -> [OperationResult]? {
         var repair = taking.isEmpty ? nil : try client.reserveRepair(ofQueueAt: settings.path)
         defer { repair.map(client.repairs.end) }
@@ -105,11 +105,10 @@ final class QueueTransactions: QueuePart {
                         let note = mark.write(id, padding: padding, acl: settings.acl)
                         results = try await write.send { () throws(ZooKeeperError) in
                             try await perform(
-                                [note] + operations(), on: taking, isFirst: isFirst, parentsACL: parentsACL)
+                                [note] + operations(mark), on: taking, isFirst: isFirst, parentsACL: parentsACL)
                         }
                     }
-                    mark.exists = true
-                    marks.giveBack(mark)
+                    marks.giveBack(mark.used)
                     return results
                 } catch {
                     switch error.code {

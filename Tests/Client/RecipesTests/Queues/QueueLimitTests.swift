@@ -55,6 +55,60 @@ struct QueueLimitTests {
         }
     }
 
+    @Test("Producers that have shares of the room still stop exactly at the limit", arguments: [150, 333, 1_000])
+    func shares(_ limit: Int) async throws {
+        try await Live.run { live in
+            var queues: [DistributedQueue<String>] = []
+            for _ in 0..<7 { queues.append(DistributedQueue(try await live.connect(), at: live.path, limit: limit)) }
+            for _ in 0..<2 {
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    // Each producer has another number of tasks, whose puts share transactions.
+                    for (tasks, queue) in queues.enumerated() {
+                        for _ in 0...(tasks * tasks) { group.addTask { while try await queue.tryPut("job") {} } }
+                    }
+                    try await group.waitForAll()
+                }
+                #expect(try await queues[0].count() == limit)
+                while try await queues[0].count() > 0 { _ = try await queues[0].take(upTo: 100) }
+            }
+        }
+    }
+
+    @Test("While a queue has ample room, the puts of its producers do not make each other fail")
+    func noRace() async throws {
+        try await Live.run { live in
+            var queues: [DistributedQueue<String>] = []
+            for _ in 0..<7 { queues.append(DistributedQueue(try await live.connect(), at: live.path, limit: 10_000)) }
+            for queue in queues { try await queue.put("first") }
+            let client = try await live.connect()
+            let before = try await client.setData(at: live.path, to: []).mzxid
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for queue in queues { group.addTask { for _ in 0..<50 { try await queue.put("job") } } }
+                try await group.waitForAll()
+            }
+            // A refused write has a zxid too. Only the last of the first producers has a credit that voids the shares.
+            let writes = try await client.setData(at: live.path, to: []).mzxid.rawValue - before.rawValue
+            #expect(writes < 7 * 50 + 7 * (RecipeLimits.putCredit.value + 2))
+        }
+    }
+
+    @Test("A mark gets a share only if every mark could fill one beside a whole batch, and loses it at any other use")
+    func share() throws {
+        let mark = QueueMark(path: "/mark", exists: true)
+        var (tight, ample) = (QueueRoom(places: 129, version: 4), QueueRoom(places: 130, version: 4))
+        tight.offerShare(to: mark, among: 3, limit: 320)
+        ample.offerShare(to: mark, among: 3, limit: 320)
+        #expect(!tight.isShared(by: mark, putting: 1) && ample.isShared(by: mark, putting: 10))
+        #expect(!ample.isShared(by: mark, putting: 11) && !ample.isShared(by: mark.used, putting: 1))
+        var admission = QueueAdmission()
+        admission.hasSequenceNumbers = true
+        admission.filled(7, of: ample, limit: 320, isShared: true)
+        var other = admission
+        #expect(other.takeCredit(for: 1, limit: 320, mark: mark.used.used) == nil)
+        let credit = admission.takeCredit(for: 1, limit: 320, mark: mark.used)
+        #expect(credit?.places == 3 && credit?.version == 4)
+    }
+
     @Test("A paused item counts towards the limit until it is finished or removed", arguments: [false, true])
     func paused(isRemoved: Bool) async throws {
         try await Live.run { live in

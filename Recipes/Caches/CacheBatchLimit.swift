@@ -16,9 +16,10 @@ struct CacheBatchLimit {
     /// How large a node of unknown size is taken to be.
     private var assumedBytes: Int
 
-    init(sessionTimeout: Duration) {
+    init(sessionTimeout: Duration, requestTimeout: Duration? = nil) {
         mostBytes = Int(sessionTimeout / .seconds(1) * Double(RecipeLimits.cachedBytesAtOnce.value))
-        (longest, assumedBytes) = (min(sessionTimeout / 4, .milliseconds(500)), mostBytes)
+        longest = min(sessionTimeout, requestTimeout ?? sessionTimeout, .seconds(2)) / 4
+        assumedBytes = mostBytes
     }
 
     /// Returns whether so few and so small nodes are to be read that their sizes need not be asked for.

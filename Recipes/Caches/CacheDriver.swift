@@ -30,7 +30,8 @@ struct CacheDriver: ~Copyable {
         self.core = core
         self.limits = limits
         inbox = CacheInbox(limit: limits.nodes)
-        batchLimit = CacheBatchLimit(sessionTimeout: client.sessionTimeout)
+        batchLimit = CacheBatchLimit(
+            sessionTimeout: client.sessionTimeout, requestTimeout: client.access.options.requestTimeout)
         self.watchMode = watchMode
         machine = CacheMachine(root: core.path, scope: scope, limits: limits, isOneShot: watchMode == .oneShot)
     }

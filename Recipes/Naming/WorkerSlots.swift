@@ -162,7 +162,7 @@ public struct WorkerSlots: Sendable {
             afterLoss: .restarts, addsNode: true
         ) { attempt throws(ZooKeeperError) -> WorkerSlots.Slot? in
             let id = AttemptID(drawnBy: attempt.client)
-            guard let (number, czxid) = try await take(id, waits: waits, attempt) else { return nil }
+            guard let (number, czxid) = try await take(id, waits: waits, deadline.timeout, attempt) else { return nil }
             // The hold is shared, because workers hold other numbers under the same parent at the same time.
             let hold = Hold(
                 client: attempt.client, parent: slotsPath, path: node(number, id),
@@ -181,7 +181,7 @@ public struct WorkerSlots: Sendable {
     ///
     /// - Returns: the number, and the zxid that created its node.
     private func take(
-        _ id: AttemptID, waits: Bool, _ attempt: Attempt
+        _ id: AttemptID, waits: Bool, _ timeout: Duration?, _ attempt: Attempt
     ) async throws(ZooKeeperError) -> (number: Int, czxid: Zxid)? {
         // The number whose node this attempt may have created. It is reset once the create has certainly failed.
         var asked: Int?
@@ -205,7 +205,7 @@ public struct WorkerSlots: Sendable {
                 }
                 guard let number = asked, let czxid else {
                     asked = nil
-                    await backoff.conflicted()
+                    await backoff.conflicted(timeout: timeout)
                     return nil
                 }
                 guard try await attempt.isWindowOpen() else { return nil }

@@ -21,25 +21,27 @@ import ConclaveCore
 package struct ConflictBackoff {
     /// The rule, without the clock.
     struct Race {
-        /// The most writes in one round that are no reason to pause.
-        let smallRound: Int
+        let isHot: Bool
         private(set) var conflicts = 0
-        /// By how many writes the rounds have exceeded `smallRound` in all.
-        private var excess = 0
-        private var window = 1
+        /// The most writes that one round has had.
+        private var peak = 0
+        private var rounds = 1
 
-        init(smallRound: Int) { self.smallRound = smallRound }
+        init(isHot: Bool) { self.isHot = isHot }
 
-        /// Records a lost round with this many writes, and returns for how many rounds to pause at most.
+        /// Records a lost round that had this many writes and took this long, and returns the longest pause.
         ///
-        /// Writes to other nodes have zxids too. Therefore the first two retries are always immediate, and the pauses
-        /// begin short however many writes there were.
-        mutating func lost(among writes: Int) -> Int {
-            conflicts += 1
-            excess = min(excess + max(0, writes - smallRound), Int(Int32.max))
-            guard conflicts > 2, excess > 0 else { return 0 }
-            window = 4 * min(window, excess)
-            return window
+        /// A race is over after as many rounds as it has rivals, so no pause is much longer. Writes to other nodes have
+        /// zxids too, and therefore the pauses begin late and short however many writes there were.
+        mutating func lost(among writes: Int, in round: Duration) -> Duration {
+            (conflicts, peak) = (conflicts + 1, max(peak, writes))
+            let least =
+                isHot && conflicts > 1 ? Duration.microseconds(min(500 << min(conflicts - 2, 7), 50_000)) : .zero
+            let excess = peak - RecipeLimits.smallRace.value
+            guard conflicts > 2, excess > 0 else { return least }
+            // In a tight loop the winners come back, so a round shows fewer rivals than there are.
+            rounds = min(4 * rounds, isHot ? 3 * excess : excess)
+            return max(least, round * rounds)
         }
     }
 
@@ -54,10 +56,10 @@ package struct ConflictBackoff {
     /// Creates the backoff immediately before the first attempt.
     ///
     /// - Parameter isHot: whether clients write the node in a tight loop, so that its throughput counts for more than
-    ///   the wait of a single call. Such writers pause in smaller races.
+    ///   the wait of a single call. Such writers pause for up to 50 ms even in a small race.
     package init(on runtime: any ClientRuntime, isHot: Bool = false) {
         (self.runtime, attemptStart) = (runtime, runtime.now)
-        race = Race(smallRound: isHot ? 4 : RecipeLimits.smallRace.value)
+        race = Race(isHot: isHot)
     }
 
     package var conflicts: Int { race.conflicts }
@@ -70,10 +72,9 @@ package struct ConflictBackoff {
     /// - Parameter timeout: the timeout of the call, if it has one.
     package mutating func conflicted(timeout: Duration? = nil) async {
         let writes = read.take().map { Int(Int32(clamping: $0.client.lastZxidSeen.rawValue &- $0.zxid.rawValue)) }
-        let rounds = race.lost(among: writes ?? 0)
         let ceiling = Duration.seconds(RecipeLimits.conflictPauseSeconds.value)
         let longest = min(
-            runtime.now.duration(since: attemptStart) * rounds, ceiling,
+            race.lost(among: writes ?? 0, in: runtime.now.duration(since: attemptStart)), ceiling,
             timeout.map { $0 / Self.pausesPerTimeout } ?? ceiling)
         // The sleep throws only on cancellation, which the caller's next request reports.
         if longest > .zero { try? await runtime.sleep(for: longest * Int(runtime.random() % 1_024) / 1_024) }

@@ -44,7 +44,7 @@ struct Deadline: Sendable {
     /// Whether the timeout was zero: the call tries once, and its requests are not cut short.
     var isImmediate: Bool { timeout.map { $0 <= .zero } ?? false }
 
-    private var timeout: Duration? { if case .at(_, let timeout, _) = end { timeout } else { nil } }
+    var timeout: Duration? { if case .at(_, let timeout, _) = end { timeout } else { nil } }
 
     /// Runs an attempt and cancels it when the deadline passes. The `Expiry` tells the attempt whether a cancellation
     /// came from the deadline.

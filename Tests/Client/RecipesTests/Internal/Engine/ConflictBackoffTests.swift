@@ -24,9 +24,10 @@ struct ConflictBackoffTests {
         }
     }
 
-    private func pauses(after rounds: [Int]) -> [Int] {
-        var race = ConflictBackoff.Race(smallRound: 12)
-        return rounds.map { race.lost(among: $0) }
+    /// The longest pauses in milliseconds, after rounds of one millisecond with these numbers of writes.
+    private func pauses(after rounds: [Int], isHot: Bool = false) -> [Double] {
+        var race = ConflictBackoff.Race(isHot: isHot)
+        return rounds.map { race.lost(among: $0, in: .milliseconds(1)) / .milliseconds(1) }
     }
 
     @Test("A client never pauses in a small race, however often it loses")
@@ -36,9 +37,17 @@ struct ConflictBackoffTests {
 
     @Test("In a large race two conflicts are retried at once, and then the pauses grow as far as the rivals need")
     func largeRace() {
-        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3, 3, 22]) == [0, 0, 4, 16, 64, 256, 400, 400, 440])
-        #expect(pauses(after: [1, 1, 1, 13, 1]) == [0, 0, 0, 4, 4])
-        #expect(pauses(after: Array(repeating: Int(Int32.max), count: 100)).last == 4 * Int(Int32.max))
+        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3, 122]) == [0, 0, 4, 16, 64, 100, 100, 110])
+        #expect(pauses(after: [1, 1, 1, 14, 1]) == [0, 0, 0, 2, 2])
+        #expect(pauses(after: Array(repeating: Int(Int32.max), count: 100)).last == Double(Int32.max - 12))
+    }
+
+    @Test(
+        "Writers in a tight loop pause for up to 50 ms in a small race, and three times as long as others in a large one"
+    )
+    func hotRace() {
+        #expect(pauses(after: Array(repeating: 2, count: 10), isHot: true) == [0, 0.5, 1, 2, 4, 8, 16, 32, 50, 50])
+        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3], isHot: true) == [0, 0.5, 4, 16, 64, 256, 300])
     }
 
     @Test(

@@ -37,10 +37,11 @@ package struct ConflictBackoff {
             (conflicts, peak) = (conflicts + 1, max(peak, writes))
             let least =
                 isHot && conflicts > 1 ? Duration.microseconds(min(500 << min(conflicts - 2, 7), 50_000)) : .zero
-            let excess = peak - RecipeLimits.smallRace.value
+            // In a tight loop the winners come back while the losers pause, so a round shows only some of the rivals.
+            let small = RecipeLimits.smallRace.value
+            let excess = isHot ? 4 * (peak - small * 2 / 3) : peak - small
             guard conflicts > 2, excess > 0 else { return least }
-            // In a tight loop the winners come back, so a round shows fewer rivals than there are.
-            rounds = min(4 * rounds, isHot ? 3 * excess : excess)
+            rounds = min(4 * rounds, excess)
             return max(least, round * rounds)
         }
     }

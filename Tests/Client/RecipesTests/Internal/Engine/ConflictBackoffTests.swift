@@ -43,11 +43,11 @@ struct ConflictBackoffTests {
     }
 
     @Test(
-        "Writers in a tight loop pause for up to 50 ms in a small race, and three times as long as others in a large one"
+        "Writers in a tight loop pause for up to 50 ms in a small race, and longer than others in a large one"
     )
     func hotRace() {
         #expect(pauses(after: Array(repeating: 2, count: 10), isHot: true) == [0, 0.5, 1, 2, 4, 8, 16, 32, 50, 50])
-        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3], isHot: true) == [0, 0.5, 4, 16, 64, 256, 300])
+        #expect(pauses(after: [112, 3, 3, 3, 3, 3, 3], isHot: true) == [0, 0.5, 4, 16, 64, 256, 416])
     }
 
     @Test(

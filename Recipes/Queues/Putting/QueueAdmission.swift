@@ -8,8 +8,9 @@ import RecipeLayouts
 ///
 /// That makes producers race, which is needless while there is a *share* of places for each of them. A put that stays
 /// within the share of its ``QueueMark`` therefore only checks the version. The limit still holds. Consider the latest
-/// count on which such a put has relied: after it, each mark that it has seen can add one share at most, and one
-/// further transaction can write `_limit`, which voids all shares. That count has found room for all of these.
+/// count on which such a put has relied. After it, each mark that it has seen can add one share at most. One further
+/// producer can write `_limit`, which voids all shares, and add a batch and its credit. That count has found room for
+/// all of these.
 struct QueueRoom: Hashable {
     struct Share: Hashable {
         /// The mark as it was before the count. Any other use of the mark voids the share.
@@ -24,11 +25,13 @@ struct QueueRoom: Hashable {
     var isCredit = false
     var share: Share?
 
-    /// Gives `mark` a share if there is room for the shares of all the queue's `marks`, and for one more transaction.
+    /// The places that shares leave to the one producer that writes `_limit` next.
+    static let reserve = RecipeLimits.putBatch.value + RecipeLimits.putCredit.value
+
+    /// Gives `mark` a share if there is room for the shares of all the queue's `marks`, and for the reserve.
     mutating func offerShare(to mark: QueueMark, among marks: Int, limit: Int) {
-        let batch = RecipeLimits.putBatch.value
-        let size = min(batch, limit / 32)
-        if version != nil, places >= marks * size + batch { share = Share(mark: mark, places: size) }
+        let size = min(RecipeLimits.putBatch.value, limit / 64)
+        if version != nil, places >= marks * size + Self.reserve { share = Share(mark: mark, places: size) }
     }
 
     /// Returns whether a transaction with this mark can put `count` items without voiding the room of others.
@@ -49,8 +52,9 @@ struct QueueAdmission {
     var hasSequenceNumbers = false
     /// The places that may be filled without counting the queue again, and the queue limit for which that holds.
     private var credit: (room: QueueRoom, limit: Int)?
-    /// The version that this session has last given the node `_limit`.
-    private var written: Int32?
+    /// Whether another client has come between this session's last two puts; `nil` until that is known.
+    var hasRivals: Bool?
+    private var lastSequence: Int32?
 
     /// Returns the credit if it covers `count` items. Otherwise the caller has to count the queue.
     ///
@@ -74,15 +78,16 @@ struct QueueAdmission {
             credit = (QueueRoom(places: places, version: room.version, isCredit: true, share: share), limit)
             return
         }
-        // Another producer's put voids a credit, so a session that has just seen one gets none.
-        let (isAlone, version) = (written == nil || written == room.version, room.version.map { $0 &+ 1 } ?? 0)
-        written = version
-        guard isAlone, version != -1 else { return }
+        // Such a credit would let this session outrun its rivals, and void their room again and again.
+        let version = room.version.map { $0 &+ 1 } ?? 0
+        guard hasRivals == false, version != -1 else { return }
         credit = (QueueRoom(places: places, version: version, isCredit: true), limit)
     }
 
-    /// Records the sequence number that a put has received.
-    mutating func received(sequence: Int32) {
+    /// Records the sequence number that the last of a put's `count` items has received.
+    mutating func received(sequence: Int32, count: Int) {
+        if let lastSequence { hasRivals = Int(sequence) - Int(lastSequence) != count }
+        lastSequence = sequence
         if !(0..<QueueItemName.lastSequence).contains(sequence) { hasSequenceNumbers = false }
     }
 

@@ -201,12 +201,22 @@ final class QueuePutter: QueuePart {
         func count() -> Int { tickets.reduce(0) { $0 + $1.call.creates.count } }
         var backoff = ConflictBackoff(on: client.runtime, isHot: true)
         while true {
+            // Only a producer whose mark exists can get a share. If this write fails, the count says why.
+            if limit > QueueRoom.reserve, transactions.marks.next == nil,
+                producer.admission.withLock({ $0.hasRivals == true })
+            {
+                _ = try? await transactions.performOnce { _ in [] }
+            }
             let (wanted, mark) = (count(), transactions.marks.next)
             let credit = producer.admission.withLock { $0.takeCredit(for: wanted, limit: limit, mark: mark) }
             let (room, isFirst) = if let credit { (credit, false) } else { try await countRoom(for: mark) }
             backoff.willWrite(with: client)
             var (places, admitted) = (room.places, [BatchTicket<QueuePut<Kind>>]())
             for ticket in tickets where ticket.isAwaited {
+                guard !ticket.isCancelled || backoff.conflicts == 0 else {
+                    ticket.answer(.failure(ZooKeeperError(.cancelled, path: settings.path)))
+                    continue
+                }
                 guard ticket.call.creates.count <= places else {
                     ticket.answer(.success(false))
                     continue
@@ -221,11 +231,8 @@ final class QueuePutter: QueuePart {
                 let filled = count()
                 return producer.admission.withLock { $0.filled(filled, of: room, limit: limit, isShared: isShared) }
             } catch let error where nodes.isTakenRoom(error) {
+                producer.admission.withLock { $0.hasRivals = true }
                 await backoff.conflicted()
-                // Only a producer whose mark exists can get a share. If this write fails, the next count says why.
-                if transactions.marks.next == nil, limit > Self.batchLimit {
-                    _ = try? await transactions.performOnce { _ in [] }
-                }
             }
         }
     }
@@ -247,7 +254,8 @@ final class QueuePutter: QueuePart {
             return [room.reservation(in: nodes, acl: acl, isShared: isShared)] + creates
         }
         if case .created(let path, _)? = results?.last, let sequence = ContenderName(path)?.sequence {
-            producer.admission.withLock { $0.received(sequence: sequence) }
+            let count = tickets.reduce(0) { $0 + $1.call.creates.count }
+            producer.admission.withLock { $0.received(sequence: sequence, count: count) }
         }
         return isShared
     }

@@ -23,11 +23,15 @@ final class BatchTicket<Call: BatchedCall>: Sendable {
     let call: Call
     fileprivate let outcome = OneShot<Result<Call.Answer, ZooKeeperError>>()
     fileprivate let hasLeft = Atomic(false)
+    fileprivate let isLeaving = Atomic(false)
 
     init(_ call: Call) { self.call = call }
 
     /// Whether the caller is still waiting. If it is not, its request must not be sent again.
     var isAwaited: Bool { !hasLeft.load(ordering: .acquiring) }
+
+    /// Whether the caller was cancelled, and waits only to learn the outcome of a request that is under way.
+    var isCancelled: Bool { isLeaving.load(ordering: .acquiring) }
 
     func answer(_ result: Result<Call.Answer, ZooKeeperError>) { outcome.fire(result) }
 }
@@ -83,6 +87,7 @@ final class CallBatcher<Call: BatchedCall>: SessionLocal {
         // The wait throws only when the caller is cancelled.
         if let result = try? await ticket.outcome.wait() { return try result.get() }
         if batcher.withdraw(ticket, from: batch) { return nil }
+        ticket.isLeaving.store(true, ordering: .releasing)
         if Call.awaitsLastAnswer { await client.lastAnswer(ticket.outcome) }
         if let task = batcher.leave(ticket, batch) {
             // The last caller cancels the work and waits for it, so that the work can clean up before the call returns.

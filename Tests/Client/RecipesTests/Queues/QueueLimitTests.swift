@@ -18,7 +18,7 @@ struct QueueLimitTests {
         "A lone producer may fill a sixteenth of the free room without recounting, but only under the same queue limit")
     func credit() throws {
         var admission = QueueAdmission()
-        admission.hasSequenceNumbers = true
+        (admission.hasSequenceNumbers, admission.hasRivals) = (true, false)
         admission.filled(1, of: QueueRoom(places: 33, version: nil), limit: 33)
         var other = admission
         #expect(other.takeCredit(for: 1, limit: 5) == nil)
@@ -28,7 +28,11 @@ struct QueueLimitTests {
             admission.filled(1, of: room, limit: 33)
         }
         #expect(versions == [0, 1])
-        // Another producer has written the versions from 3 to 7.
+        admission.received(sequence: 2, count: 1)
+        admission.received(sequence: 5, count: 3)
+        #expect(admission.hasRivals == false)
+        // Another producer has put the item 6.
+        admission.received(sequence: 7, count: 1)
         admission.filled(1, of: QueueRoom(places: 1_000, version: 7), limit: 1_000)
         #expect(admission.takeCredit(for: 1, limit: 1_000) == nil)
     }
@@ -36,7 +40,7 @@ struct QueueLimitTests {
     @Test("A producer gets no credit at the version -1, which no write can be conditional on")
     func lastVersion() {
         var admission = QueueAdmission()
-        admission.hasSequenceNumbers = true
+        (admission.hasSequenceNumbers, admission.hasRivals) = (true, false)
         admission.filled(1, of: QueueRoom(places: 1_000, version: -2), limit: 1_000)
         #expect(admission.takeCredit(for: 1, limit: 1_000) == nil)
     }
@@ -74,38 +78,64 @@ struct QueueLimitTests {
         }
     }
 
-    @Test("While a queue has ample room, the puts of its producers do not make each other fail")
-    func noRace() async throws {
+    @Test(
+        "While a queue has ample room, its producers do not race, even if they make a queue object for each put",
+        arguments: [true, false])
+    func noRace(keepsObjects: Bool) async throws {
         try await Live.run { live in
-            var queues: [DistributedQueue<String>] = []
-            for _ in 0..<7 { queues.append(DistributedQueue(try await live.connect(), at: live.path, limit: 10_000)) }
-            for queue in queues { try await queue.put("first") }
-            let client = try await live.connect()
-            let before = try await client.setData(at: live.path, to: []).mzxid
+            var producers: [@Sendable () async throws -> Void] = []
+            for _ in 0..<7 {
+                let client = try await live.connect()
+                let make: @Sendable () -> DistributedQueue<String> = { .init(client, at: live.path, limit: 10_000) }
+                let kept = keepsObjects ? make() : nil
+                producers.append { try await (kept ?? make()).put("job") }
+            }
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for queue in queues { group.addTask { for _ in 0..<50 { try await queue.put("job") } } }
+                for put in producers { group.addTask { for _ in 0..<50 { try await put() } } }
                 try await group.waitForAll()
             }
-            // A refused write has a zxid too. Only the last of the first producers has a credit that voids the shares.
-            let writes = try await client.setData(at: live.path, to: []).mzxid.rawValue - before.rawValue
-            #expect(writes < 7 * 50 + 7 * (RecipeLimits.putCredit.value + 2))
+            // Only a put that takes part in the race writes this node.
+            let limit = try await live.connect().exists(live.path + "-state/_limit")
+            #expect(try #require(limit).version < 7 * 50 / 3)
         }
     }
 
-    @Test("A mark gets a share only if every mark could fill one beside a whole batch, and loses it at any other use")
+    @Test("A delayed batch and its producer's credit still fit after others have filled their shares")
+    func delayedBatch() {
+        let (limit, mark) = (640, QueueMark(path: "/mark", exists: true))
+        var (slow, size) = (QueueAdmission(), 0)
+        (slow.hasSequenceNumbers, slow.hasRivals) = (true, false)
+        let counted = QueueRoom(places: limit, version: 0)
+        while true {
+            var room = QueueRoom(places: limit - size, version: 0)
+            room.offerShare(to: mark, among: 1, limit: limit)
+            guard let share = room.share else { break }
+            size += share.places
+        }
+        #expect(size > limit / 2)
+        slow.filled(100, of: counted, limit: limit)
+        size += 100
+        while let room = slow.takeCredit(for: 1, limit: limit) {
+            slow.filled(1, of: room, limit: limit)
+            size += 1
+        }
+        #expect(size <= limit)
+    }
+
+    @Test("A mark gets a share only if every mark could fill one beside the reserve, and loses it at any other use")
     func share() throws {
         let mark = QueueMark(path: "/mark", exists: true)
-        var (tight, ample) = (QueueRoom(places: 129, version: 4), QueueRoom(places: 130, version: 4))
-        tight.offerShare(to: mark, among: 3, limit: 320)
-        ample.offerShare(to: mark, among: 3, limit: 320)
+        var (tight, ample) = (QueueRoom(places: 145, version: 4), QueueRoom(places: 146, version: 4))
+        tight.offerShare(to: mark, among: 3, limit: 640)
+        ample.offerShare(to: mark, among: 3, limit: 640)
         #expect(!tight.isShared(by: mark, putting: 1) && ample.isShared(by: mark, putting: 10))
         #expect(!ample.isShared(by: mark, putting: 11) && !ample.isShared(by: mark.used, putting: 1))
         var admission = QueueAdmission()
         admission.hasSequenceNumbers = true
-        admission.filled(7, of: ample, limit: 320, isShared: true)
+        admission.filled(7, of: ample, limit: 640, isShared: true)
         var other = admission
-        #expect(other.takeCredit(for: 1, limit: 320, mark: mark.used.used) == nil)
-        let credit = admission.takeCredit(for: 1, limit: 320, mark: mark.used)
+        #expect(other.takeCredit(for: 1, limit: 640, mark: mark.used.used) == nil)
+        let credit = admission.takeCredit(for: 1, limit: 640, mark: mark.used)
         #expect(credit?.places == 3 && credit?.version == 4)
     }
 

@@ -17,6 +17,11 @@ extension RecipeMeasurement {
         }
     }
 
+    /// Something that is released after the measured time.
+    private struct Held: Sendable {
+        let release: @Sendable () async -> Void
+    }
+
     /// One size of each kind, for the help.
     static let crowds = kinds.map { $0.measurement(100) }
 
@@ -38,9 +43,24 @@ extension RecipeMeasurement {
         Kind(name: "update-wait", text: "the longest of those updates", unit: .milliseconds) {
             try await busy($0, sessions: $1, update).longest
         },
+        Kind(name: "publish", text: "so many sessions publish one value", unit: .perSecond) {
+            try await busy($0, sessions: $1) { try await SharedConfiguration<Routes>($0, at: $1).publish(Routes()) }
+                .rate
+        },
+        Kind(name: "put", text: "so many sessions put into a queue with a high limit", unit: .perSecond) {
+            environment, size in
+            try await environment.withClients(size) { clients in
+                try await environment.rate(
+                    clients.map {
+                        let queue = DistributedQueue<[UInt8]>($0, at: environment.folder + "/queue", limit: 1_000_000)
+                        return { try await queue.put(item) }
+                    })
+            }
+        },
         together("additions", "add to a counter") { client, path, _ in try await add(client, path) },
         together("numbers", "take a worker number") { client, path, size in
-            try await WorkerSlots(client, at: path, count: size).acquire()
+            let slot = try await WorkerSlots(client, at: path, count: size).acquire()
+            return Held { await slot.release() }
         },
         together("blocks", "reserve a block of ids") { client, path, _ in
             try await SequentialIDs(client, at: path, form: .blocks(of: 1_000)).next()
@@ -133,7 +153,7 @@ extension RecipeMeasurement {
                     let start = ContinuousClock.now
                     let results = try await all(clients) { try await call($0, "\(environment.folder)/\(round)", size) }
                     let time = ContinuousClock.now - start
-                    for case let slot as WorkerSlots.Slot in results { await slot.release() }
+                    for case let held as Held in results { await held.release() }
                     return time
                 }
             }

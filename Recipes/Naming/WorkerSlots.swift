@@ -195,7 +195,8 @@ public struct WorkerSlots: Sendable {
                     czxid = found?.ephemeralOwner == attempt.client.sessionID ? found?.czxid : nil
                 } else if let free = try await lowestFree(watches: waits, attempt) {
                     asked = free.number
-                    backoff.willWrite(with: attempt.client)
+                    // The round that creates the parent has several writes for each rival.
+                    if free.version != nil { backoff.willWrite(with: attempt.client) }
                     czxid = try await make(node(free.number, id), parentVersion: free.version, attempt)
                 } else {
                     guard waits else { return .some(nil) }

@@ -6,8 +6,8 @@ clients of locks and semaphores set `maximumWaitersPerPath`; their share without
 arrive at half the capacity, without that option, while the server pauses for 4 s. At least 95% must succeed from 2 s
 after the pause.
 
-The floors come from two processors of a 2 GHz Xeon. Read locks and queues saturate the client's processors, and can miss
-their floors on other machines. In that case, `before-overload` shows whether the previous release does better.
+Read locks and queues saturate the client's processors, so their share depends on the machine. A queue keeps the least
+where its capacity is highest. `before-overload` shows whether the previous release does better.
 
 A success counts if it ends within the measured time, and its latency counts from its scheduled time. The timeout runs
 from the call's beginning, which may be late, so a latency can exceed 200 ms. The recovery lasts until the first second
@@ -25,8 +25,8 @@ from ..goals import Goals
 from ..traits import Trait, having
 from . import generator
 
-#: The share of its capacity that each recipe must keep under overload. Each is about 80% of the measured share.
-FLOORS = {"lock": 0.65, "read-lock": 0.3, "semaphore": 0.65, "queue": 0.8}
+#: The share of its capacity that each recipe must keep under overload. Each is about 80% of the lowest measured share.
+FLOORS = {"lock": 0.65, "read-lock": 0.3, "semaphore": 0.65, "queue": 0.45}
 #: The options of the overload. The limit for waiting calls does not apply to queues.
 BOUND = {recipe: [] if recipe == "queue" else ["--waiters", "2"] for recipe in FLOORS}
 #: The length of the closed loop. The overload lasts twice as long.

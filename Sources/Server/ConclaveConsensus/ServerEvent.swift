@@ -1,6 +1,5 @@
-import ConclaveStorage
-
 public import ConclaveCore
+import ConclaveStorage
 
 /// An event on a server, for logs and metrics.
 ///

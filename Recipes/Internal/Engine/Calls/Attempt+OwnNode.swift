@@ -42,7 +42,9 @@ extension Attempt {
                 if !write.mayHaveArrived, let made = try await makeNode(data, makesAncestors, &write) { return made }
                 let found = try await client.exists(path)
                 let isOwn = found?.ephemeralOwner == client.sessionID
-                let own = try await write.find { () throws(ZooKeeperError) in found.flatMap { isOwn && $0.czxid > seen ? $0.czxid : nil } }
+                let own = try await write.find { () throws(ZooKeeperError) in
+                    found.flatMap { isOwn && $0.czxid > seen ? $0.czxid : nil }
+                }
                 if let own { return own }
                 guard let found else {
                     rounds += 1
@@ -52,7 +54,9 @@ extension Attempt {
                 case .refuse(let reason): throw ZooKeeperError(.nodeExists, path: path, message: reason)
                 case .wait: if try await watchExists(path)?.czxid == found.czxid { _ = try await wait() }
                 case .replace:
-                    _ = try await write.send { () throws(ZooKeeperError) in try await replaceNode(found, by: data) ? () : nil }
+                    _ = try await write.send { () throws(ZooKeeperError) in
+                        try await replaceNode(found, by: data) ? () : nil
+                    }
                     if write.mayHaveArrived, isOwn { return found.czxid }
                     rounds += 1
                 }
@@ -65,7 +69,8 @@ extension Attempt {
     }
 
     /// Creates the ephemeral node and any missing parents. Returns `nil` if the node already exists.
-    private func makeNode(_ data: [UInt8], _ makesAncestors: Bool, _ write: inout UnconfirmedWrite) async throws(ZooKeeperError)
+    private func makeNode(_ data: [UInt8], _ makesAncestors: Bool, _ write: inout UnconfirmedWrite)
+        async throws(ZooKeeperError)
         -> Zxid?
     {
         while true {

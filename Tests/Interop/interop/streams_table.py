@@ -142,6 +142,7 @@ TOOL = [
     prints("queue list", "/queue", shows="ITEM CONSUMER", json=True),
     prints("queue size", "/queue"),
     prints("queue retry", "{new}"),
+    silent("queue remove", "{new} qn-0000000000", STATUS, before=(PUT,)),
 
     silent("barrier close", "{new}", STATUS),
     silent("barrier open", "{new}", STATUS, before=("barrier close {new}",)),

@@ -295,6 +295,9 @@ STAGES = [
     Stage("applications", "pre-release", "ClickHouse, Patroni, Spark, Flink and Hadoop keep working while servers are killed", [
         f"{INTEROP} Tests/Interop/run --no-skips program",
     ], needs=["release"]),
+    Stage("calibration", "pre-release", "the comparison of failover times fails for a planted slowdown, and not by chance", [
+        f"{INTEROP} Tests/Interop/run --no-skips calibration",
+    ], needs=["release"], limit_minutes=90),
     Stage("fuzz", "pre-release", "libFuzzer tries the parsers of certificates, key stores, logins and HTTP for two minutes", [
         "Tests/Fuzz/run 120",
     ]),

@@ -43,6 +43,8 @@ package struct ArrivalTally: Sendable {
     package var figure: RecipeFigure {
         let seconds = (measured.upperBound - measured.lowerBound) / .seconds(1)
         var figure = RecipeFigure(value: Double(latencies.count) / seconds, unit: .perSecond)
+        // This count includes the warm-up and the backlog, as the server's counters do.
+        figure.details["successes"] = Double(slices.reduce(0) { $0 + $1.succeeded })
         figure.details["p50_us"] = latencies.percentile(0.5).map { Double($0) / 1_000 }
         figure.details["p99_us"] = latencies.percentile(0.99).map { Double($0) / 1_000 }
         figure.details["late_p99_us"] = startDelays.percentile(0.99).map { Double($0) / 1_000 }

@@ -7,7 +7,8 @@ arrive at half the capacity, without that option, while the server pauses for 4 
 after the pause.
 
 Read locks and queues saturate the client's processors, so their share depends on the machine. A queue keeps the least
-where its capacity is highest. `before-overload` shows whether the previous release does better.
+where its capacity is highest. Even two runs of one program differ too much for a comparison of their rates, so
+`before-overload` compares the requests and bytes that a success costs with those of the last release.
 
 A success counts if it ends within the measured time, and its latency counts from its scheduled time. The timeout runs
 from the call's beginning, which may be late, so a latency can exceed 200 ms. The recovery lasts until the first second
@@ -32,8 +33,8 @@ BOUND = {recipe: [] if recipe == "queue" else ["--waiters", "2"] for recipe in F
 #: The length of the closed loop. The overload lasts twice as long.
 SECONDS = 4
 RECOVERY_GOAL = 0.95
-#: The share of another release's successes that this one must reach, and the number of turns that each takes.
-COMPARISON_GOAL, ROUNDS = 0.8, 3
+#: The most that a success may cost, relative to the last release, and the number of turns that each release takes.
+COMPARISON_LIMIT, ROUNDS = 1.25, 3
 BEFORE_SECONDS, PAUSE_SECONDS, GRACE_SECONDS, JUDGED_SECONDS = 3, 4, 2, 4
 #: The entries for each second in the timeline of `recipe-load`.
 SLICES = 10
@@ -85,25 +86,40 @@ def check(recipe: str) -> None:
                        100 * min(statistics.mean(judged[:SLICES]), statistics.mean(judged)), 100 * RECOVERY_GOAL, "%")
 
 
+def traffic(server: generator.Server) -> tuple[int, int]:
+    """The requests that the server has received, and the bytes of these and of its replies."""
+    return (generator.metric(server, "packets_received"),
+            generator.metric(server, "bytes_received_count") + generator.metric(server, "response_bytes"))
+
+
+def cost(recipe: str, server: generator.Server, options: list[str], program: str | None) -> tuple[float, float]:
+    """The requests and bytes of one run, including those of the calls that failed, for each call that succeeded."""
+    before = traffic(server)
+    figure = generator.measure(f"arrivals-{recipe}", [server], *options, program=program)
+    requests, size = ((later - earlier) / max(1, figure["details"]["successes"])
+                      for earlier, later in zip(before, traffic(server), strict=True))
+    return requests, size
+
+
 def compare(recipe: str, timeout: int) -> None:
-    """Offers the same overload in turns to this recipe-load and to that of 0.4.0 or later, both with the same bound."""
+    """Offers the same overload in turns to this recipe-load and to the last release's, both with the same bound."""
     other = harness.program_before("recipe-load")
     with harness.Ours() as server, Goals() as goals:
         # A busy machine can only lower the measured capacity, and twice a lowered one would be no overload.
         capacity = max(generator.measure(f"capacity-{recipe}", [server], "--seconds", str(SECONDS / 2))["value"]
                        for _ in range(ROUNDS))
         options = ["--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS), "--timeout", str(timeout), *BOUND[recipe]]
-        rounds = [[generator.measure(f"arrivals-{recipe}", [server], *options, program=program)["value"]
-                   for program in (None, other)] for _ in range(ROUNDS)]
-        ours, theirs = (statistics.median(column) for column in zip(*rounds, strict=True))
-        goals.at_least(f"capacity {capacity:.0f}/s, successes {ours:.0f}/s against {theirs:.0f}/s",
-                       100 * ours / max(1, theirs), 100 * COMPARISON_GOAL, "%")
+        rounds = [[cost(recipe, server, options, program) for program in (None, other)] for _ in range(ROUNDS)]
+        for index, unit in enumerate(("requests", "bytes")):
+            ours, theirs = (statistics.median(costs[index] for costs in column) for column in zip(*rounds, strict=True))
+            goals.at_most(f"at twice the capacity of {capacity:.0f}/s, {ours:,.2f} {unit} for each success against {theirs:,.2f}",
+                          100 * ours / theirs, 100 * COMPARISON_LIMIT, "%")
 
 
 CHECKS = []
 LONG_CHECKS = having(Trait.SLOW | Trait.ALONE, [
     *((f"overload-{recipe}", "the recipe keeps its throughput at twice its capacity, and recovers after a pause",
        functools.partial(check, recipe)) for recipe in FLOORS),
-    *((f"before-overload-{timeout}-{recipe}", f"with timeouts of {timeout} ms, it keeps up with the build in INTEROP_BEFORE",
+    *((f"before-overload-{timeout}-{recipe}", f"with timeouts of {timeout} ms, it costs no more than the build in INTEROP_BEFORE",
        functools.partial(compare, recipe, timeout)) for timeout in (200, 1000) for recipe in FLOORS),
 ])

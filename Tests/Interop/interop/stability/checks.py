@@ -6,8 +6,8 @@ links      Clients write 1 MB at once and send expensive reads over distant or s
 phases     The leader fails at a chosen point of the protocol. Another server must log `leading` within 1 s and seven
            round trips.
 cpu-limit  With cgroup v2, the runner's own cgroup must delegate the cpu controller.
-failover   The leaders of two builds are killed in turns. This build must acknowledge the next write no later than the
-           other, within the 95% interval of the medians. The machine must be quiet.
+failover   The leaders of two builds are killed in turns, and the time until the next acknowledged write is compared.
+           This build fails if the whole 95% interval shows its median to be more than a tenth longer.
 """
 
 import os
@@ -49,7 +49,8 @@ LONG_CHECKS = having(Trait.SLOW | Trait.ALONE, [
      on_bench(lambda bench: clients.run(bench, amount(60, 600), 30, 2 * (os.cpu_count() or 1)))),
     ("stability-cpu-limit", "servers that are limited to 200 millicores do not hold two elections within 30 s",
      on_bench(lambda bench: cpu_limit.run(bench, amount(60, 180), 200))),
-    ("before-failover", "this build fails over as fast as the one in INTEROP_BEFORE",
-     on_bench(lambda bench: killed.run(bench, harness.program_before("conclave"), 200))),
+    ("before-failover", "this build fails over as fast as the one in INTEROP_BEFORE", on_bench(killed.run)),
+    ("calibration-failover", "that comparison notices a planted slowdown, and passes twenty times between equal builds",
+     on_bench(killed.calibrate)),
     ("slow-disks", "slow disks on all servers cost no lock, and no more elections than Apache has", on_bench(slow_disks.run)),
 ])

@@ -23,7 +23,8 @@ import ConclaveCore
 ///   - body: runs again if it throws any error after its session was lost or while there is no connection.
 /// - Returns: what the body returns.
 /// - Throws: an error that the body throws while its session is alive; the connection error, if it is permanent or
-///   ``RestartPolicy/attempts`` attempts in a row have failed; `CancellationError` if the task was cancelled.
+///   ``RestartPolicy/attempts`` attempts in a row have failed; `CancellationError` if the task was cancelled and the
+///   body has not returned.
 public func withSessions<R>(
     connectedTo servers: String, options: ZooKeeperClient.Options = .init(), restarts: RestartPolicy = .init(),
     _ body: (ZooKeeperClient) async throws -> R

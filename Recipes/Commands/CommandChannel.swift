@@ -23,8 +23,8 @@ import RecipeLayouts
 /// - **Layout**: a persistent node `path/commands/_c_<uuid>-cmd-<n>` holds each command. Its children are JSON
 ///   acknowledgements, named after the clients. The persistent node `path/clients/<client>` holds a client's position,
 ///   and `path/online` is a ``Group`` of the running clients.
-/// - **Cancellation**: a client that is cancelled during a command leaves the command unacknowledged unless its handler
-///   returns. A cancelled publication is withdrawn unless a client has acknowledged it.
+/// - **Cancellation**: a client that is cancelled during a command leaves the command unacknowledged, even if its
+///   handler returns. A cancelled publication is withdrawn unless a client has acknowledged it.
 /// - **Session loss**: ``run(as:startingAt:timeout:until:_:)`` throws `holdLost`. With an `EnsembleClient`, the call
 ///   instead resumes on the next session, after the last command that it acknowledged.
 /// - **Cost**: see `docs/reference/RecipeCosts.md`.

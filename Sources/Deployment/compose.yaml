@@ -18,7 +18,7 @@ x-server: &server
       server.1=conclave-0:2888:3888;2181
       server.2=conclave-1:2888:3888;2181
       server.3=conclave-2:2888:3888;2181
-    # The admin commands list sessions and paths without a login, so other containers must not reach them.
+    # The admin port has no login here, and only the health check needs it.
     CONCLAVE_CFG_ADMIN_SERVER_ADDRESS: 127.0.0.1
 
 # The ports are published on the loopback address only, because they have neither TLS nor authentication.

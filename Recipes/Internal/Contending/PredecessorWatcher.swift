@@ -8,6 +8,7 @@ import ConclaveCore
 final class PredecessorWatcher {
     private let attempt: Attempt
     private let parent: String
+    private let isReader: Bool
     /// How often a waiting contender refreshes its position, or `nil` if the caller has not asked for positions.
     private let reportInterval: Duration?
     private var parents: ParentCreator
@@ -23,6 +24,7 @@ final class PredecessorWatcher {
     init(_ attempt: Attempt, at parent: String, as kind: ContenderKind, isShared: Bool, report: PositionReport?) {
         self.attempt = attempt
         self.parent = parent
+        isReader = kind == .read
         reportInterval = report?.interval
         parents = ParentCreator(parent, of: attempt.client, acl: attempt.acl)
         shortcuts = LockShortcuts(attempt, at: parent, as: kind, isShared: isShared, reportsPosition: report != nil)
@@ -36,7 +38,7 @@ final class PredecessorWatcher {
     /// once, because the session's later calls wait for that, so that they keep their order.
     func awaitCleanup() async throws(ZooKeeperError) {
         if attempt.isTry { return try await client.awaitCleanup(at: parent) }
-        turns = try await client.awaitTurns(at: CollectionOfOne(parent))
+        turns = try await client.awaitTurns(at: CollectionOfOne(parent), isShared: isReader)
     }
 
     /// Creates the contender's node and any missing parents, and requests the first listing in the same round trip.

@@ -15,8 +15,10 @@ final class PendingCleanup: Sendable {
             var count = 0
             /// Fires when no cleanup is pending. It is `nil` while that is so.
             var end: OneShot<Void>?
-            /// The signal that begins each ``Turn``, by its number. The oldest has fired.
-            var turns: [Int: OneShot<Void>] = [:]
+            /// The signal that begins each turn and the number of calls that have it. The oldest has begun.
+            var turns: [Int: (begin: OneShot<Void>, calls: Int)] = [:]
+            /// The number of the newest turn of readers.
+            var shared: Int?
             var oldest = 0
             var next = 0
         }
@@ -38,26 +40,36 @@ final class PendingCleanup: Sendable {
 
     /// A call's place among the calls that wait for a cleanup. The next call continues when this object is released.
     /// Tasks that were all woken at once would send their requests in any order.
+    ///
+    /// Consecutive readers share a turn, because their order does not matter. Each turn waits for the scheduler once,
+    /// so on busy processors single turns would pass more slowly than readers arrive, and their line would never end.
     final class Turn {
         private let table: Table
         private let path: NodeName
         private var number = 0
-        fileprivate let begin = OneShot<Void>()
+        fileprivate var begin: OneShot<Void>?
 
-        fileprivate init(at path: NodeName, in table: Table) {
+        fileprivate init(at path: NodeName, in table: Table, isShared: Bool) {
             (self.table, self.path) = (table, path)
             table.update(path) { entry in
-                (number, entry.turns[entry.next]) = (entry.next, begin)
-                entry.next += 1
-                return entry.turns[entry.oldest]
+                if !isShared || entry.shared != entry.next - 1 || entry.turns[entry.next - 1] == nil {
+                    entry.turns[entry.next] = (OneShot(), 0)
+                    if isShared { entry.shared = entry.next }
+                    entry.next += 1
+                }
+                number = entry.next - 1
+                entry.turns[number]?.calls += 1
+                begin = entry.turns[number]?.begin
+                return entry.turns[entry.oldest]?.begin
             }
         }
 
         deinit {
             table.update(path) { entry in
-                entry.turns[number] = nil
+                entry.turns[number]?.calls -= 1
+                if entry.turns[number]?.calls == 0 { entry.turns[number] = nil }
                 while entry.oldest < entry.next, entry.turns[entry.oldest] == nil { entry.oldest += 1 }
-                return entry.turns[entry.oldest]
+                return entry.turns[entry.oldest]?.begin
             }
         }
     }
@@ -107,15 +119,19 @@ extension ZooKeeperClient {
     ///
     /// - Returns: the caller's turns, which it must release as soon as it has sent its create. There are none if no call
     ///   waits.
-    func awaitTurns(at paths: some Collection<String>) async throws(ZooKeeperError) -> [PendingCleanup.Turn] {
+    func awaitTurns(
+        at paths: some Collection<String>, isShared: Bool = false
+    ) async throws(ZooKeeperError) -> [PendingCleanup.Turn] {
         let table = locals[PendingCleanup.Table.self]
         let ends = table.paths.withLock { entries in paths.compactMap { entries[NodeName($0)].map(\.end) } }
         var turns: [PendingCleanup.Turn] = []
         if !ends.isEmpty {
-            table.arrival.withLock { _ in for path in paths { turns.append(.init(at: NodeName(path), in: table)) } }
+            table.arrival.withLock { _ in
+                for path in paths { turns.append(.init(at: NodeName(path), in: table, isShared: isShared)) }
+            }
         }
         do {
-            for turn in turns { try await turn.begin.wait() }
+            for turn in turns { try await turn.begin?.wait() }
             // Cleanups that have begun after these signals do not count. Otherwise each call that is about to time out
             // would hold back the calls behind it until they are about to time out too.
             for end in ends { try await end?.wait() }

@@ -1,5 +1,6 @@
 import ConclaveClient
 import ConclaveCore
+import ConclaveSystem
 import TestLanes
 import Testing
 import VirtualTime
@@ -87,6 +88,39 @@ struct CleanupOrderTests {
             for grant in grants { await grant.release() }
             for call in calls { _ = await call.result }
             #expect(served.value == (0..<30).filter { !$0.isMultiple(of: 3) })
+        }
+    }
+
+    @Test("Consecutive readers continue together after a cleanup, and none of them overtakes a writer")
+    func readers() async throws {
+        try await Live.run { live in
+            let client = try await live.connect()
+            let cleaned = OneShot<Void>()
+            client.cleanUp(at: live.path) { _ in await cleaned.outcome() }
+            let continued = Shared<Set<Int>>([])
+            let groups = [[0, 1, 2], [3], [4], [5, 6]]
+            let sent = (0...6).map { _ in OneShot<Void>() }
+            var calls: [Task<Void, any Error>] = []
+            for (number, isReader) in [true, true, true, false, false, true, true].enumerated() {
+                calls.append(
+                    startTask {
+                        let turns = try await client.awaitTurns(at: [live.path], isShared: isReader)
+                        continued.change { $0.formUnion([number]) }
+                        try await sent[number].wait()
+                        withExtendedLifetime(turns) {}
+                    })
+                try await client.runtime.sleep(for: .milliseconds(1))
+            }
+            #expect(continued.value.isEmpty)
+            cleaned.fire(())
+            for group in groups {
+                for number in group {
+                    try await client.runtime.sleep(for: .milliseconds(1))
+                    #expect(continued.value == Set(0...group[group.count - 1]))
+                    sent[number].fire(())
+                }
+            }
+            for call in calls { try await call.value }
         }
     }
 }

@@ -50,9 +50,9 @@ def compare(other: str, sync_delay: float = 0) -> tuple[bool, str]:
             one.judge()
     low, high = difference(ours.times, theirs.times)
     median = statistics.median(theirs.times)
-    return (low <= TOLERANCE * median,
-            f"{KILLS} kills each: median {1000 * statistics.median(ours.times):.1f} ms against {1000 * median:.1f} ms; "
-            f"difference {1000 * low:+.1f} to {1000 * high:+.1f} ms (95%)")
+    figures = (f"{KILLS} kills each: median {1000 * statistics.median(ours.times):.1f} ms against {1000 * median:.1f} ms; "
+               f"difference {1000 * low:+.1f} to {1000 * high:+.1f} ms (95%)")
+    return low <= TOLERANCE * median, figures
 
 
 def run(bench: Bench) -> None:

@@ -434,13 +434,14 @@ def check_large_session():
     count, name = 15_000, "/owned/" + "n" * 150
     with Ensemble("aac") as ensemble:
         elect(ensemble, 3)
-        owner, other = ensemble.session(1), ensemble.session(2)
+        owner = ensemble.session(1)
         expect_equal(owner.ask(CREATE, create_("/owned"))[0], 0, "create")
         for begin in range(0, count, 500):
             for number in range(begin, begin + 500):
                 owner.post(CREATE, create_(f"{name}{number}", flags=1))
             for _ in range(500):
                 expect_equal(owner.reply().error, 0, "an ephemeral node")
+        other = ensemble.session(2)
         owner.close_session()
         other.call(SYNC, string_("/"))
         expect_equal(other.ask(GET_CHILDREN, path_watch_("/owned")), (0, ([],)), "what is left of the session")

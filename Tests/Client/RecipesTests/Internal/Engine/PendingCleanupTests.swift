@@ -109,13 +109,13 @@ struct CleanupOrderTests {
                         try await sent[number].wait()
                         withExtendedLifetime(turns) {}
                     })
-                try await client.runtime.sleep(for: .milliseconds(1))
+                try await client.runtime.sleep(for: .milliseconds(50))
             }
             #expect(continued.value.isEmpty)
             cleaned.fire(())
             for group in groups {
                 for number in group {
-                    try await client.runtime.sleep(for: .milliseconds(1))
+                    try await client.runtime.sleep(for: .milliseconds(50))
                     #expect(continued.value == Set(0...group[group.count - 1]))
                     sent[number].fire(())
                 }

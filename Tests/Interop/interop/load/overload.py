@@ -111,8 +111,7 @@ def compare(recipe: str, timeout: int) -> None:
         options = ["--rate", str(round(2 * capacity)), "--seconds", str(2 * SECONDS), "--timeout", str(timeout), *BOUND[recipe]]
         rounds = [[cost(recipe, server, options, program) for program in (None, other)] for _ in range(ROUNDS)]
         for index, unit in enumerate(("requests", "bytes")):
-            # A disturbance makes calls time out, which raises the cost of a success, so each side's cheapest run counts.
-            ours, theirs = (min(costs[index] for costs in column) for column in zip(*rounds, strict=True))
+            ours, theirs = (statistics.median(costs[index] for costs in column) for column in zip(*rounds, strict=True))
             goals.at_most(f"at twice the capacity of {capacity:.0f}/s, {ours:,.2f} {unit} for each success against {theirs:,.2f}",
                           100 * ours / theirs, 100 * COMPARISON_LIMIT, "%")
 

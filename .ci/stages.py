@@ -297,7 +297,7 @@ STAGES = [
     ], needs=["release"]),
     Stage("calibration", "pre-release", "the comparison of failover times fails for a planted slowdown, and not by chance", [
         f"{INTEROP} Tests/Interop/run --no-skips calibration",
-    ], needs=["release"], limit_minutes=90),
+    ], needs=["release"], limit_minutes=150),
     Stage("fuzz", "pre-release", "libFuzzer tries the parsers of certificates, key stores, logins and HTTP for two minutes", [
         "Tests/Fuzz/run 120",
     ]),

@@ -11,15 +11,12 @@ from .. import failover, harness
 from ..load import slow_syncs
 from .bench import Bench
 
-#: The most kills of each side, and the number of kills after which the figures are looked at.
-KILLS, STEP = 200, 25
+KILLS = 200
 RESAMPLES = 2_000
 #: The share by which this build may be slower. Without it, every fortieth comparison of equal builds would fail.
 TOLERANCE = 0.1
-#: The comparison ends early once its interval excludes a slowdown by this share. More kills would rarely change it.
-EXCLUDED = 0.2
 #: The planted slowdown: every sync of one side takes this many milliseconds longer.
-PLANTED_DELAY = 4
+PLANTED_DELAY = 2
 REPETITIONS = 20
 
 
@@ -46,18 +43,15 @@ def compare(other: str, sync_delay: float = 0) -> tuple[bool, str]:
     with trial(harness.conclave_tool(), sync_delay) as ours, trial(os.path.abspath(other)) as theirs:
         for one in (ours, theirs):
             one.load.rest()
-        for _ in range(KILLS // STEP):
-            for round_ in range(STEP):
-                for one in (ours, theirs) if round_ % 2 else (theirs, ours):
-                    one.come_back(one.interrupt(failover.by_signal(signal.SIGKILL)))
-            low, high = difference(ours.times, theirs.times)
-            median = statistics.median(theirs.times)
-            if high <= EXCLUDED * median:
-                break
+        for round_ in range(KILLS):
+            for one in (ours, theirs) if round_ % 2 else (theirs, ours):
+                one.come_back(one.interrupt(failover.by_signal(signal.SIGKILL)))
         for one in (ours, theirs):
             one.judge()
-    figures = (f"{len(ours.times)} kills each: median {1000 * statistics.median(ours.times):.1f} ms against "
-               f"{1000 * median:.1f} ms; difference {1000 * low:+.1f} to {1000 * high:+.1f} ms (95%)")
+    low, high = difference(ours.times, theirs.times)
+    median = statistics.median(theirs.times)
+    figures = (f"{KILLS} kills each: median {1000 * statistics.median(ours.times):.1f} ms against {1000 * median:.1f} ms; "
+               f"difference {1000 * low:+.1f} to {1000 * high:+.1f} ms (95%)")
     return low <= TOLERANCE * median, figures
 
 

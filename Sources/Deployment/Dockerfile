@@ -1,6 +1,6 @@
 # From the top of the checkout:
 #
-#     docker build -f Sources/Deployment/Dockerfile -t conclave:0.4.0 .
+#     docker build -f Sources/Deployment/Dockerfile -t conclave:0.5.0 .
 
 FROM swift:6.3-bookworm AS build
 WORKDIR /src

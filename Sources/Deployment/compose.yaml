@@ -5,7 +5,7 @@
 name: conclave
 
 x-server: &server
-  image: conclave:0.4.0
+  image: conclave:0.5.0
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true

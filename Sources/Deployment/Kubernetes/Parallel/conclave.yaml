@@ -87,7 +87,7 @@ spec:
                     app.kubernetes.io/name: conclave
       containers:
         - name: conclave
-          image: conclave:0.4.0
+          image: conclave:0.5.0
           env:
             # conclave-0 is server 1.
             - {name: CONCLAVE_MY_ID, value: ordinal}

@@ -27,7 +27,7 @@ struct ReleasedMembersTests {
 
     @Test(
         "Two members resume an ensemble from an earlier release's data, and the third member joins them",
-        arguments: ["a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d"])
+        arguments: ["a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d", "fcf2c8ad"])
     func resume(release: String) async throws {
         try await Replicas.run { replicas in
             try copyDirectories(of: release, to: replicas, movesPorts: true)

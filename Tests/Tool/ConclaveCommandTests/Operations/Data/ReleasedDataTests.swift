@@ -12,7 +12,7 @@ import Testing
 @Suite("Data written by earlier releases", .live)
 struct ReleasedDataTests {
     private static let releases = [
-        "272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d",
+        "272c13c", "cdefad8", "e99d3c0", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d", "fcf2c8ad",
     ]
 
     private func withCopy(of name: String, _ body: (String) async throws -> Void) async throws {
@@ -159,7 +159,7 @@ struct ReleasedDataTests {
 
     @Test(
         "A recovery that an earlier release recorded for a server with a separate log directory keeps all nodes",
-        arguments: ["3fe1dd86", "647d2a03", "bb47b5ed", "a254101d"])
+        arguments: ["3fe1dd86", "647d2a03", "bb47b5ed", "a254101d", "fcf2c8ad"])
     func recovery(release: String) async throws {
         try await withCopy(of: release + "/recovering") { folder in
             let data = folder + "/data"
@@ -187,15 +187,19 @@ struct ReleasedDataTests {
         }
     }
 
-    @Test("A consumer ends the pause that release 0.4.0 has stored, and gets the item again", .runs(.conclave))
-    func storedPause() async throws {
-        try await withCopy(of: "a254101d/pauses") { directory in
+    @Test(
+        "A consumer ends the pause that a release has stored, and gets the item again", .runs(.conclave),
+        arguments: [
+            ("a254101d", "_pauses/qn-0000000000-ms", "1000"), ("fcf2c8ad", "_paused/qn-0000000000-item", "paused"),
+        ])
+    func storedPause(release: String, node: String, ending: String) async throws {
+        try await withCopy(of: release + "/pauses") { directory in
             let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory))
             let tool = ToolFixture(server: server.connectString)
             try await withZooKeeperClient(connectedTo: server.connectString) { client in
-                let record = "/jobs-state/_pauses/qn-0000000000-ms"
+                let record = "/jobs-state/" + node
                 let stored = try await client.data(at: record)
-                #expect(stored.bytes == Array("1000".utf8))
+                #expect(String(decoding: stored.bytes, as: UTF8.self).hasSuffix(ending))
                 let output = directory + "-delivery"
                 let job = ["sh", "-c", #"echo "$CONCLAVE_ITEM $CONCLAVE_DELIVERY" > "$0""#, output]
                 #expect(await tool.run(["queue", "consume", "/jobs", "--count", "1", "--"] + job).status == 0)
@@ -206,9 +210,25 @@ struct ReleasedDataTests {
         }
     }
 
+    @Test("A dead letter keeps its name and its failure, and a gate stays closed, as release 0.5.0 has stored them")
+    func storedRecipes() async throws {
+        try await withCopy(of: "fcf2c8ad/recipes") { directory in
+            let server = try await ZooKeeperServer.start(.temporary(dataDirectory: directory))
+            let tool = ToolFixture(server: server.connectString)
+            #expect(await tool.run("queue", "list", "/mail-dead", "--json").output.contains("sh ended with 7"))
+            #expect(await tool.run("queue", "retry", "/mail", "qn-0000000000").output == "1\n")
+            #expect(await tool.run("queue", "put", "/mail", "more", "--limit", "1", "--try").status == 4)
+            #expect(await tool.run("queue", "take", "/mail", "--try").output == "letter")
+            #expect(await tool.run("barrier", "pass", "/gate", "--timeout", "10ms").status == 4)
+            #expect(await tool.run("barrier", "open", "/gate").status == 0)
+            #expect(await tool.run("barrier", "pass", "/gate").status == 0)
+            await server.stop()
+        }
+    }
+
     @Test(
         "A backup made by an earlier release passes verification and can be restored",
-        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d"])
+        arguments: ["cdefad8", "a745ac62", "3fe1dd86", "647d2a03", "bb47b5ed", "a254101d", "fcf2c8ad"])
     func backup(release: String) async throws {
         try await withCopy(of: release + "/backup") { backup in
             #expect(await ToolFixture().run("backup", "--verify", backup).status == 0)

@@ -46,6 +46,19 @@ struct AdapterTests {
         }
     }
 
+    @Test("A client's options refuse half a login, and a time that is no number of seconds")
+    func options() throws {
+        func options(_ variables: [String: String]) throws -> ZooKeeperClient.Options {
+            try .init(ConfigReader(provider: EnvironmentVariablesProvider(environmentVariables: variables)))
+        }
+        let given = try options(["USER": "shop", "PASSWORD": "secret", "SESSION_TIMEOUT": "30"])
+        #expect(given.credentials.count == 1 && given.sessionTimeout == .seconds(30) && given.requestTimeout == nil)
+        #expect(try options([:]).credentials.isEmpty)
+        for variables in [["USER": "shop"], ["PASSWORD": "secret"], ["SESSION_TIMEOUT": "30s"]] {
+            #expect(throws: (any Error).self) { try options(variables) }
+        }
+    }
+
     @Test("The configuration provider reads every value type, and notifies a watcher only when its key changes")
     func provider() async throws {
         try await withTestEnsemble(servers: 1) { servers in

@@ -5,23 +5,31 @@ import Recipes
 nonisolated extension EnsembleClient {
     /// A client as configured. With `config.scoped(to: "conclave")` the variable `CONCLAVE_SERVERS` has the connect string.
     public convenience init(_ config: ConfigReader, instruments: (any ClientInstruments)? = nil) throws {
-        var options = ZooKeeperClient.Options(config)
+        var options = try ZooKeeperClient.Options(config)
         options.instruments = instruments
         try self.init(connectingTo: config.requiredString(forKey: "servers"), options: options)
     }
 }
 
 nonisolated extension ZooKeeperClient.Options {
-    /// What is not configured has its default. Times are in seconds.
-    public init(_ config: ConfigReader) {
+    /// Reads the keys `user`, `password`, `sessionTimeout`, `connectTimeout` and `requestTimeout`.
+    ///
+    /// - Throws: if a time is no whole number of seconds, or if only one of the user and the password is set. The
+    ///   client would otherwise connect without a login, and create nodes that everybody may read.
+    public init(_ config: ConfigReader) throws {
         self.init()
-        sessionTimeout = config.int(forKey: "sessionTimeout", as: Duration.self, default: sessionTimeout)
-        connectTimeout = config.int(forKey: "connectTimeout", as: Duration.self, default: connectTimeout)
-        requestTimeout = config.int(forKey: "requestTimeout", as: Duration.self)
-        if let user = config.string(forKey: "user"),
-            let password = config.string(forKey: "password", isSecret: true)
-        {
-            credentials = [.digest(user: user, password: password)]
+        func time(_ key: ConfigKey) throws -> Duration? {
+            if let time = config.int(forKey: key, as: Duration.self) { return time }
+            // A value of another type reads as a missing one, unless it is required.
+            guard config.string(forKey: key) != nil || config.double(forKey: key) != nil else { return nil }
+            return try config.requiredInt(forKey: key, as: Duration.self)
+        }
+        sessionTimeout = try time("sessionTimeout") ?? sessionTimeout
+        connectTimeout = try time("connectTimeout") ?? connectTimeout
+        requestTimeout = try time("requestTimeout")
+        if config.string(forKey: "user") != nil || config.string(forKey: "password", isSecret: true) != nil {
+            let user = try config.requiredString(forKey: "user")
+            credentials = [.digest(user: user, password: try config.requiredString(forKey: "password", isSecret: true))]
         }
     }
 }

@@ -15,7 +15,7 @@ let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let lifecycle = Target.Dependency.product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let adapters: KeyValuePairs<String, [Target.Dependency]> = [
     "RecipesConfiguration": [.product(name: "Configuration", package: "swift-configuration"), lifecycle],
-    "RecipesLifecycle": [lifecycle],
+    "RecipesLifecycle": [lifecycle, logging],
     "RecipesLogging": [logging],
     "RecipesMetrics": [.product(name: "Metrics", package: "swift-metrics")],
     "RecipesServerLogging": [.product(name: "ConclaveServer", package: "conclave"), logging],

@@ -45,4 +45,41 @@ struct RecipeServiceTests {
         let group = ServiceGroup(services: [recipes], logger: Logger(label: "test"))
         await #expect(throws: Failure.self) { try await group.run() }
     }
+
+    @Test(
+        "A call that returns before the shutdown cancels the other calls, and ends the group", .timeLimit(.minutes(2)))
+    func earlyReturn() async throws {
+        var recipes = RecipeService()
+        recipes.add { try await gracefulShutdown() }
+        recipes.add {}
+        let group = ServiceGroup(services: [recipes], logger: Logger(label: "test"))
+        await #expect(throws: ServiceGroupError.self) { try await group.run() }
+    }
+
+    @Test("An error of one call during the shutdown lets the other calls finish", .timeLimit(.minutes(2)))
+    func failureAtShutdown() async throws {
+        struct Failure: Error {}
+        let (starts, start) = AsyncStream<Void>.makeStream()
+        try await confirmation { finished in
+            var recipes = RecipeService()
+            recipes.add {
+                start.yield()
+                try await gracefulShutdown()
+                // A cancellation would end this job with an error.
+                try await Task.sleep(for: .milliseconds(200))
+                finished()
+            }
+            for error: any Error in [Failure(), CancellationError()] {
+                recipes.add {
+                    try await gracefulShutdown()
+                    throw error
+                }
+            }
+            let group = ServiceGroup(services: [recipes], logger: Logger(label: "test"))
+            async let ended: Void = group.run()
+            for await _ in starts { break }
+            await group.triggerGracefulShutdown()
+            try await ended
+        }
+    }
 }

@@ -1,4 +1,5 @@
 // swift-service-lifecycle: runs a client and its recipes in a ServiceGroup.
+import Logging
 import Recipes
 import ServiceLifecycle
 
@@ -15,11 +16,23 @@ public nonisolated struct RecipeService: Service {
     /// Adds a call that returns after a graceful shutdown, such as `consume(until: gracefulShutdown)`.
     public mutating func add(_ call: @escaping @Sendable () async throws -> Void) { calls.append(call) }
 
-    /// Runs the calls until all have returned. The first error cancels the other calls, and is thrown.
+    /// Runs the calls until a graceful shutdown, and then waits until all have ended.
+    ///
+    /// A call that returns or throws before the shutdown cancels the others, and ends the service in the same way.
+    /// During the shutdown, an error is only logged, so that the other calls can finish their work. Many libraries
+    /// answer a cancellation with an error of their own.
     public func run() async throws {
         try await withThrowingTaskGroup { group in
             for call in calls { group.addTask { try await call() } }
-            for try await _ in group {}
+            while let result = await group.nextResult() {
+                guard Task.isShuttingDownGracefully else {
+                    group.cancelAll()
+                    return try result.get()
+                }
+                if case .failure(let error) = result, !(error is CancellationError) {
+                    Logger(label: "conclave").warning("a call has failed at shutdown", metadata: ["error": "\(error)"])
+                }
+            }
         }
     }
 }

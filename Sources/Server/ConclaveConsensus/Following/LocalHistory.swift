@@ -25,6 +25,8 @@ package struct LocalHistory: Sendable {
     package var trail: EpochHistory
     /// Everything up to here was committed.
     package var committed: Zxid
+    /// The first zxid of the newest log file that this server found when it started.
+    package var newestLog: Zxid
     /// Whether the history ends with transactions that this server wrote while it ran standalone.
     package var wasAlone: Bool
     /// The digest of the tree; `nil` if digests are disabled.
@@ -33,11 +35,13 @@ package struct LocalHistory: Sendable {
     package var isTreeCorrupt: Bool
 
     package init(
-        _ claim: HistoryClaim, trail: EpochHistory, committed: Zxid, wasAlone: Bool, digest: Int64?, isTreeCorrupt: Bool
+        _ claim: HistoryClaim, trail: EpochHistory, committed: Zxid, newestLog: Zxid, wasAlone: Bool, digest: Int64?,
+        isTreeCorrupt: Bool
     ) {
         self.claim = claim
         self.trail = trail
         self.committed = committed
+        self.newestLog = newestLog
         self.wasAlone = wasAlone
         self.digest = digest
         self.isTreeCorrupt = isTreeCorrupt
@@ -77,9 +81,11 @@ package struct LocalHistory: Sendable {
         if wasAlone, offer?.shared != last {
             return .everything("ran standalone up to \(last), and its leader shows none of those transactions")
         }
-        // Without a digest, nothing proves that the leader has the uncommitted tail of an earlier epoch. A tail of its
-        // own epoch consists of its own proposals.
-        let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil && end.epoch != epoch
+        // A tail of the leader's epoch consists of its proposals, unless a standalone Apache server has appended to the
+        // log in the meantime. Every start of a server begins a new log file, so that file would begin within the tail.
+        let isProposed = end.epoch == epoch && newestLog <= known
+        // Without a digest, nothing proves that the leader has any other uncommitted tail.
+        let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil && !isProposed
         let certain = isUnproven ? min(shared, known) : shared
         return certain < end ? .tail(behind: certain) : nil
     }

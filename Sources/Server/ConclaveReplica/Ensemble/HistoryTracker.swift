@@ -124,8 +124,8 @@ struct HistoryTracker: Sendable {
 
     func own(digest: Int64?) -> LocalHistory {
         LocalHistory(
-            claim, trail: record.trail, committed: committed, wasAlone: record.deployment == .alone, digest: digest,
-            isTreeCorrupt: isTreeCorrupt)
+            claim, trail: record.trail, committed: committed, newestLog: stored.newestLog,
+            wasAlone: record.deployment == .alone, digest: digest, isTreeCorrupt: isTreeCorrupt)
     }
 
     mutating func naming(digest: Int64?) -> ClusterIDAgreement {

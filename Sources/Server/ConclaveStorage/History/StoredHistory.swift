@@ -8,6 +8,8 @@ package struct StoredHistory: Sendable {
     package var committed = Zxid.zero
     /// The newest write that the marks beside the logs prove, which damaged logs may no longer hold.
     package var proven = Zxid.zero
+    /// The first zxid of the newest log file.
+    package var newestLog = Zxid.zero
     /// The random seed for new cluster ids.
     package var seed: UInt64 = 0
     /// Whether a digest in the logs differed from the tree's digest during replay.
@@ -23,6 +25,7 @@ package struct StoredHistory: Sendable {
         (self.directory, self.seed) = (directory, seed ^ 0x6C69_6E65_6167_65)
         record = try HistoryRecord.read(in: directory.snapshots, &volume)
         committed = try CommittedMark.read(in: directory.logs, &volume)
+        newestLog = try directory.logFiles(&volume).last ?? .zero
         proven = committed
         if case .confirmed(let zxid) = try ConfirmedMark.read(directory, &volume) { proven = max(zxid, committed) }
         mark = try EpochMark.read(in: directory, &volume)

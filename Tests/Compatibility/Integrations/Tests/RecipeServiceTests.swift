@@ -65,8 +65,9 @@ struct RecipeServiceTests {
             recipes.add {
                 start.yield()
                 try await gracefulShutdown()
-                // A cancellation would end this job with an error.
-                try await Task.sleep(for: .milliseconds(200))
+                // The other calls throw during this work, and must not cancel it.
+                for _ in 0..<100_000 { await Task.yield() }
+                try Task.checkCancellation()
                 finished()
             }
             for error: any Error in [Failure(), CancellationError()] {

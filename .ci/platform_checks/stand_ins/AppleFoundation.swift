@@ -278,6 +278,11 @@ public class Thread {
     public static func sleep(forTimeInterval: TimeInterval) { fatalError() }
 }
 
+open class Operation: @unchecked Sendable {
+    public init() { fatalError() }
+    open var isCancelled: Bool { fatalError() }
+}
+
 public class NSCondition: @unchecked Sendable {
     public init() { fatalError() }
     @available(*, noasync)

@@ -123,6 +123,8 @@ STAGES = [
          "--recipes lock,readWrite,semaphore,firstCome,boundedQueue,election"),
         # In this run, a session expires in the batch that creates its member's node.
         f"{SIMULATE} --replay 270103415934 --profile clocks --recipes all --lines 1",
+        # In this run, an item's pause ends and another begins while an operator retries the item.
+        f"{SIMULATE} --replay 227979290428 --profile sessions --recipes all --lines 1",
         # In this run, a newcomer without data has the id under which a newcomer of another rollout follows.
         f"{SIMULATE} --replay 6086 --profile everything --rollouts --lines 1",
         # In the first run, a client sends no write while the cluster heals. In the second, a follower lags behind its

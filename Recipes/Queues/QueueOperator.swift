@@ -119,10 +119,15 @@ package struct QueueOperator: Sendable {
     /// Returns the path of a paused item's entry in the index of due times. The result is `nil` if the item is not
     /// paused, and holds `nil` if its entry is missing.
     private func dueEntry(of name: QueueItemName) async throws(ZooKeeperError) -> String?? {
-        guard let node = try await client.dataIfPresent(at: nodes.paused(name)) else { return nil }
-        guard let entry = ItemRecord(node.bytes)?.dueMilliseconds.map({ nodes.dueEntry(name, at: $0) }),
-            try await client.exists(entry) != nil
-        else { return .some(nil) }
-        return entry
+        let path = nodes.paused(name)
+        for _ in 0..<RecipeLimits.attempts.value {
+            guard let node = try await client.dataIfPresent(at: path) else { return nil }
+            guard let due = ItemRecord(node.bytes)?.dueMilliseconds else { return .some(nil) }
+            let entry = nodes.dueEntry(name, at: due)
+            if try await client.exists(entry) != nil { return entry }
+            // The entry has also gone if the pause has ended meanwhile, and the item may have a new pause already.
+            if try await client.exists(path)?.czxid == node.stat.czxid { return .some(nil) }
+        }
+        throw ZooKeeperError(.badVersion, path: nodes.item(name), message: "the item has changed repeatedly")
     }
 }

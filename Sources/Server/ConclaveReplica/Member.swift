@@ -433,6 +433,7 @@ struct Member: Sendable {
         if data.history.hadWrongDigest, !membership.otherVoters.isEmpty {
             candidacy.standAside(until: now.advanced(byMilliseconds: Self.corruptStartDelayMilliseconds))
         }
+        if data.isFounder { return elector.permitFirstStart() }
         guard data.needsHistory || data.soundness == .empty && data.history.mark.hasJoined else { return }
         history.alarm.awaitHealing(options, now: now)
         if data.needsHistory {

@@ -20,6 +20,22 @@ struct EmptyServerTests {
         #expect(ring.serving.isEmpty && ring.advisesRecovery(1, of: 3))
     }
 
+    @Test("A founder that hears of data does not elect it, because the absent voter may have more")
+    func founderBesideData() throws {
+        var ring = try ReplicaRing.written()
+        ring.cut(1)
+        ring.advance(milliseconds: 30_000)
+        try ring.write(5...6)
+        for id in ring.ids { ring.cut(id) }
+        try ring.crash(2) { $0 = .ofFounder }
+        for id: ServerID in [1, 2] { ring.heal(id) }
+        ring.advance(milliseconds: 70_000)
+        #expect(ring.serving.isEmpty)
+        ring.heal()
+        ring.advance(milliseconds: 70_000)
+        #expect(ring.allServe(1...6))
+    }
+
     @Test(
         "New servers that start one by one serve once all run, and founders as soon as they form a majority",
         arguments: [3, 4, 5, 7], [false, true])

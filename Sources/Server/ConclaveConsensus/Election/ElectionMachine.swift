@@ -151,6 +151,7 @@ package struct ElectionMachine: Sendable {
 
     mutating func assumeList(in epoch: Int64) { epochOfAssumedList = epoch }
     mutating func awaitHistory() { peerHistories.needsHistory = true }
+    mutating func permitFirstStart() { peerHistories.isFounder = true }
     mutating func forgetPeerHistories() { peerHistories = PeerHistories() }
     mutating func updateGreetings(_ change: (inout Greetings) -> Void) { change(&greetings) }
     mutating func measured(by monitor: PeerMonitor) {
@@ -894,6 +895,7 @@ package struct ElectionMachine: Sendable {
     private func awaitsAllVoters(before candidate: Vote) -> Bool {
         guard memory != .new, peers.contains(where: { !$0.hasSpoken }) else { return false }
         if let epoch = epochOfAssumedList, candidate.peerEpoch <= epoch { return true }
+        if memory == .empty, peerHistories.isFounder { return false }
         return memory != .whole && candidate.end <= .empty
     }
 

@@ -66,6 +66,9 @@ package struct Elector: Sendable {
     /// Keeps this server from electing a candidate that has no history.
     package mutating func awaitHistory() { machine.awaitHistory() }
 
+    /// Lets this empty server begin a history without the absent voters, as long as it hears of no data.
+    package mutating func permitFirstStart() { machine.permitFirstStart() }
+
     /// Forgets what other servers have said about the history that this server has left.
     package mutating func forgetPeerHistories() { machine.forgetPeerHistories() }
 

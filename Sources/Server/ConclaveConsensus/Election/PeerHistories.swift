@@ -14,6 +14,8 @@ struct PeerHistories: Sendable {
     var isStrict = false
     /// Whether empty candidates are rejected, even if no peer has reported data.
     var needsHistory = false
+    /// Whether an empty candidate may be elected although some voters have not been heard.
+    var isFounder = false
     var hasLoggedWait = false
     var hasLoggedListMismatch = false
     /// The voters that the log has last named as the ones for which an empty server waits.

@@ -25,8 +25,8 @@ extension ConfigurationKey {
         .property("datadir.autocreate", .flag(\.createsDirectories), "`true`", "create missing directories"),
         .property(
             "db.autocreate", .flag(\.createsDatabase), "`true`",
-            "whether empty servers start a new ensemble if all voters are empty; a file `initialize` in `dataLogDir` lets an "
-                + "empty server vote in any case"),
+            "whether empty servers start a new ensemble if all voters are empty; a file `initialize` in `dataLogDir` permits "
+                + "that in any case, and with only a majority"),
         .file(
             "clientPort", .number(\.clientPort, 0...65_535, unit: "a port, 0 picks a free one"), "required",
             "the port for clients; 0 picks a free one"),

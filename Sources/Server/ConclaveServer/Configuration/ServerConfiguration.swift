@@ -116,8 +116,8 @@ public struct ServerConfiguration: Sendable {
     /// `true`.
     ///
     /// This is how a new ensemble bootstraps, once all its voters have been heard. With `false`, the server does not
-    /// vote until it has received the data from a leader. A file named `initialize` in its log directory lets it vote
-    /// in any case.
+    /// vote until it has received the data from a leader. A file named `initialize` in its log directory permits a
+    /// new ensemble in any case, and with only a majority.
     package var createsDatabase = true
     /// Selects the error code with which a standalone server refuses a reconfiguration. Key `reconfigEnabled`, `false`.
     package var isReconfigurationEnabled = defaults.reconfigEnabled

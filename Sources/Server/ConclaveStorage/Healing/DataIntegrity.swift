@@ -26,6 +26,8 @@ package struct MemberData: Sendable {
     /// The operator has discarded this server's data in favour of another server's, so this server must not begin a new
     /// history.
     package var needsHistory = false
+    /// The operator has permitted a new history without the voters that are absent, with the file `initialize`.
+    package var isFounder = false
     /// The end of the intact part of damaged files.
     package var lastIntactWrite: HistorySummary.LastWrite?
     package var history = StoredHistory()

@@ -136,7 +136,7 @@ package struct Recovery<D: Disk> {
         var data = try examine(server, into: &target)
         // The server stays empty instead of whole, so that it casts no vote for a copy that lacks acknowledged writes.
         if acceptsLoss, data.soundness == .blank { data = try examineWithSnapshot(server, into: &target) }
-        if isFounder, data.soundness == .empty { data.soundness = .whole }
+        data.isFounder = isFounder && data.soundness == .empty
         if case let mark = directory.snapshotPath(FileName.givenUp), try parts.volume.exists(mark) {
             data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && parts.lastZxid <= .zero
             if !data.needsHistory { try parts.volume.remove(mark) }

@@ -13,15 +13,16 @@ struct FirstElectionTests: ElectionConversation {
 
     @Test(
         "An empty server that is no founder waits for an absent voter, until that one votes",
-        arguments: [ElectionMachine.Memory.empty, .new, .whole])
-    mutating func absentVoter(_ memory: ElectionMachine.Memory) {
+        arguments: [ElectionMachine.Memory.empty, .new, .whole], [false, true])
+    mutating func absentVoter(_ memory: ElectionMachine.Memory, isFounder: Bool) {
         machine.memory = memory
+        if isFounder { machine.permitFirstStart() }
         start(zxid: 0)
         machine.dialled(ServerID(rawValue: 1), isThere: false, now: now)
         for voter: Int64 in [2, 3, 5] { hear(.looking, leader: 5, zxid: 0, round: 1, from: voter) }
         wait(600_000)
         #expect(machine.absentVoters == [ServerID(rawValue: 1)])
-        #expect(machine.state == (memory == .empty ? .looking : .following))
+        #expect(machine.state == (memory == .empty && !isFounder ? .looking : .following))
         hear(.looking, leader: 5, zxid: 0, round: 1, from: 1)
         #expect(machine.state == .following)
     }
@@ -45,14 +46,15 @@ struct FirstElectionTests: ElectionConversation {
 
     @Test(
         "While a voter is absent, only a founder completes the quorum of an empty leader",
-        arguments: [1, 7] as [Int64], [ElectionMachine.Memory.empty, .new])
-    mutating func emptyLeader(_ leadersRound: Int64, _ memory: ElectionMachine.Memory) {
-        machine.memory = memory
+        arguments: [1, 7] as [Int64], [false, true])
+    mutating func emptyLeader(_ leadersRound: Int64, isFounder: Bool) {
+        machine.memory = .empty
+        if isFounder { machine.permitFirstStart() }
         start(zxid: 0)
         if leadersRound == 1 { hear(.looking, leader: 5, zxid: 0, round: 1, from: 5) }
         hear(.following, leader: 5, zxid: 0, round: leadersRound, from: 3)
         hear(.leading, leader: 5, zxid: 0, round: leadersRound, from: 5)
         wait(600_000)
-        #expect(machine.state == (memory == .empty ? .looking : .following))
+        #expect(machine.state == (isFounder ? .following : .looking))
     }
 }

@@ -181,7 +181,7 @@ import Testing
         var plan = StartPlan(member: .init(1, of: list), at: server.time)
         plan.createsDatabase = false
         let found = try server.open(plan: plan).found
-        #expect(found.soundness == .whole && found.history.record == nil)
+        #expect(found.soundness == .empty && found.isFounder && found.history.record == nil)
     }
 
     @Test("A member that has got another member's log volume starts as damaged, so that it can heal")

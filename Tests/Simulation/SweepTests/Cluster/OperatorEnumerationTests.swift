@@ -40,6 +40,8 @@ import Testing
             "outlive-disks,old-copy:1,wipe:2",
             // The futile attempts of an empty server to follow silenced the advice.
             "wipe:1,give-up:2,give-up:3",
+            // The file `initialize` let a wiped server elect a stale member.
+            "age,wipe-others:3,continue-alone:1,start-much-later:3",
         ])
     func keptSequences(_ names: String) throws {
         let steps = try names.split(separator: ",").map { try #require(OperatorStep($0)) }

@@ -37,14 +37,28 @@ struct QueueConsumer<Item: Sendable>: Sendable {
     /// task is cancelled.
     func run(_ body: Body) async throws(ZooKeeperError) {
         while !shutdown.isRequested {
-            // An item claimed just as the shutdown begins is still handled, because its delivery has been counted.
             let claimed = try await shutdown.interrupting { () throws(ZooKeeperError) in
                 try await core.taker.claim(.until(.never))
             }
             guard case let delivery?? = claimed else { return }
-            try await handle(delivery, body)
+            // A last delivery is handled even during the shutdown, because putting it back may have to count it, and
+            // would then make it a dead letter.
+            if shutdown.isRequested, !delivery.isLast {
+                await putBack(delivery)
+            } else {
+                try await handle(delivery, body)
+            }
             // Wait until the delivery's outcome is recorded, because the client may be closed as soon as `run` returns.
             await delivery.waitUntilSettled()
+        }
+    }
+
+    /// Returns an item whose claim was under way when the shutdown was requested.
+    private func putBack(_ delivery: QueueDelivery<Item>) async {
+        do {
+            try await delivery.putBack()
+        } catch {
+            if !error.isCancellation { core.report(error, "the item \(delivery.name) could not be put back") }
         }
     }
 

@@ -145,7 +145,7 @@ public final class QueueDelivery<Item: Sendable>: Sendable {
     }
 
     /// Whether this is the last delivery that the queue allows.
-    private var isLast: Bool { queue.settings.deliveryLimit.map { count >= $0 } ?? false }
+    var isLast: Bool { queue.settings.deliveryLimit.map { count >= $0 } ?? false }
 
     /// Gives the item back without counting this delivery, for a consumer that is shutting down. Waits for the reply
     /// even if the task is cancelled.

@@ -213,6 +213,43 @@ struct GracefulShutdownTests {
         }
     }
 
+    @Test(
+        "An item that is claimed as the shutdown begins goes back uncounted, unless this is its last delivery",
+        arguments: [1, 2])
+    func claimUnderWay(deliveries: Int) async throws {
+        try await Live.run { live in
+            let (owner, relay) = (try await live.connect(), try Relay())
+            defer { relay.stop() }
+            let client = try await live.connect(to: relay.connectString)
+            // The shutdown begins at ever later requests, until one of them is the claim.
+            for request in 1...20 {
+                let (path, closing, sent, jobs) = (live.path + "/\(request)", OneShot<Void>(), Shared(0), Shared(0))
+                let queue = DistributedQueue<String>(owner, at: path, deliveries: deliveries)
+                try await queue.put("job")
+                let item = path + "/" + (try #require(try await queue.list().first).name)
+                let created = try await owner.exists(item)?.czxid
+                relay.screenRequests {
+                    sent.change { $0 += 1 }
+                    if sent.value == request { closing.fire(()) }
+                    return true
+                }
+                let consumer = QueueConsumer(
+                    core: DistributedQueue<String>(client, at: path, deliveries: deliveries).core, pauses: .none,
+                    onFailure: nil, shutdown: GracefulShutdown(requestedBy: closing))
+                try await consumer.run { _ in
+                    jobs.change { $0 += 1 }
+                    closing.fire(())
+                }
+                try await owner.sync()
+                guard try await owner.exists(item)?.czxid != created else { continue }
+                #expect(jobs.value == (deliveries == 1 ? 1 : 0))
+                let left = try await queue.list().map { "\($0.deliveries) \($0.consumer ?? "free")" }
+                return #expect(left == (deliveries == 1 ? [] : ["0 free"]))
+            }
+            Issue.record("the consumer has never claimed the item")
+        }
+    }
+
     @Test("A subscriber's graceful shutdown does not wait for unreachable servers to acknowledge its last revision")
     func followerInAnOutage() async throws {
         try await Live.run { live in

@@ -43,7 +43,8 @@ package struct StartPlan: Sendable {
     /// aside. Otherwise servers that were each tried out alone would have conflicting histories and could not form an
     /// ensemble.
     func discards(_ found: MemberData, _ tree: DataTree) -> Bool {
-        guard let member, member.configuration.voters.count > 1, found.soundness == .whole else { return false }
+        guard let member, member.configuration.voters.count > 1 else { return false }
+        guard found.soundness == .whole || found.isFounder else { return false }
         let wasAlone =
             found.history.record.map {
                 $0.deployment == .alone && $0.ancestors.isEmpty && found.epochs.current <= $0.epoch

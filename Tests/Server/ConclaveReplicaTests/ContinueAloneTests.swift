@@ -56,11 +56,15 @@ import Testing
         #expect(ring.disk(3).contents(of: SimulatedDisk.folder + FileName.replaced + "/1/log.100000001") != nil)
     }
 
-    @Test("Members that gave up their data neither begin a history nor follow a server that lists only itself")
-    mutating func noSecondEnsemble() throws {
+    @Test(
+        "Members that gave up their data neither begin a history nor follow a server that lists only itself",
+        arguments: [false, true])
+    mutating func noSecondEnsemble(areFounders: Bool) throws {
         try ring.crash(1, voters: [1])
         for id: ServerID in [2, 3] { try decide(.giveUp, on: id) }
-        for id: ServerID in [2, 3] { try ring.crash(id) }
+        for id: ServerID in [2, 3] {
+            try ring.crash(id) { if areFounders { $0.put([], at: "/data/" + FileName.initialize) } }
+        }
         meet([2, 3])
         #expect(ring.serving == [1])
         meet(ring.ids)

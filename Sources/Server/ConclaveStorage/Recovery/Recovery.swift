@@ -136,13 +136,13 @@ package struct Recovery<D: Disk> {
         var data = try examine(server, into: &target)
         // The server stays empty instead of whole, so that it casts no vote for a copy that lacks acknowledged writes.
         if acceptsLoss, data.soundness == .blank { data = try examineWithSnapshot(server, into: &target) }
-        data.isFounder = isFounder && data.soundness == .empty
         if case let mark = directory.snapshotPath(FileName.givenUp), try parts.volume.exists(mark) {
-            data.needsHistory = !acceptsLoss && !isFounder && data.epochs.current == 0 && parts.lastZxid <= .zero
+            data.needsHistory = !acceptsLoss && data.epochs.current == 0 && parts.lastZxid <= .zero
             if !data.needsHistory { try parts.volume.remove(mark) }
             // A promise to a recovered member does not tie this server to a history of which it has nothing.
             if data.needsHistory, data.soundness == .whole { data.soundness = .empty }
         }
+        data.isFounder = isFounder && data.soundness == .empty && !data.needsHistory
         data.history = try StoredHistory(in: directory, seed: options.seed, &parts.volume)
         return data
     }

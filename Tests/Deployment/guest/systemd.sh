@@ -125,11 +125,16 @@ eventually has_role_other_than ""
 role=$(property StatusText)
 
 scenario "With a quorum, the member reports a new role and stores the server list in its data directory"
-CONCLAVE_MY_ID=2 CONCLAVE_CFG_DATA_DIR=second CONCLAVE_CFG_CLIENT_PORT=2182 \
-    conclave server $CONFIGURATION &> second.log &
+# A new ensemble waits for all its voters.
+others=()
+for id in 2 3; do
+    CONCLAVE_MY_ID=$id CONCLAVE_CFG_DATA_DIR=member-$id CONCLAVE_CFG_CLIENT_PORT=218$id \
+        conclave server $CONFIGURATION &> member-$id.log &
+    others+=($!)
+done
 eventually test -s /var/lib/conclave/member/conclave.servers
 eventually has_role_other_than "$role"
-kill $!
+kill "${others[@]}"
 
 scenario "Purging the package stops and disables the service, and keeps the data"
 dpkg --purge conclave

@@ -46,15 +46,16 @@ struct FirstElectionTests: ElectionConversation {
 
     @Test(
         "While a voter is absent, only a founder completes the quorum of an empty leader",
-        arguments: [1, 7] as [Int64], [false, true])
-    mutating func emptyLeader(_ leadersRound: Int64, isFounder: Bool) {
-        machine.memory = .empty
-        if isFounder { machine.permitFirstStart() }
+        arguments: [1, 7] as [Int64],
+        [(.empty, false), (.empty, true), (.new, false)] as [(ElectionMachine.Memory, Bool)])
+    mutating func emptyLeader(_ leadersRound: Int64, _ server: (memory: ElectionMachine.Memory, isFounder: Bool)) {
+        machine.memory = server.memory
+        if server.isFounder { machine.permitFirstStart() }
         start(zxid: 0)
         if leadersRound == 1 { hear(.looking, leader: 5, zxid: 0, round: 1, from: 5) }
         hear(.following, leader: 5, zxid: 0, round: leadersRound, from: 3)
         hear(.leading, leader: 5, zxid: 0, round: leadersRound, from: 5)
         wait(600_000)
-        #expect(machine.state == (isFounder ? .following : .looking))
+        #expect(machine.state == (server.isFounder || server.memory == .new ? .following : .looking))
     }
 }

@@ -19,7 +19,7 @@ struct PlantedTable {
     private static let knownRuns: [String: UInt64] = [
         "takesFailedSyncForDone": 268, "electsTheStale": 72, "overstaysLease": 247, "votesWithEmptyDisk": 48,
         "revivesSessions": 95, "removesByName": 43, "closesBeforeRepairs": 268, "countsRefusals": 7,
-        "handsOnGaps": 719, "keepsAfterMissedMoves": 34,
+        "keepsAfterMissedMoves": 34,
     ]
     /// The known runs with `--services`, where a bug can have the same name as one of the cluster's.
     private static let knownServiceRuns: [String: UInt64] = ["tellsLongerTimeout": 207]
@@ -62,7 +62,6 @@ struct PlantedTable {
         arguments.planted = bug
         if PlantedBug(rawValue: bug) == .handsOnGaps {
             // This bug needs several servers to have been away, one after another, while the others went on.
-            arguments.seeds *= UInt64(arguments.profiles.count)
             arguments.profiles = [.absences]
             arguments.servers = 5
         }

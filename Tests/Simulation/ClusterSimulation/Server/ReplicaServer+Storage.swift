@@ -76,7 +76,8 @@ extension ReplicaServer {
         (performer, companion) = (one, other)
     }
 
-    /// The bug: the logs are sent although they have a gap that only a snapshot covers.
+    /// The bug: the logs are sent although they have a gap that only a snapshot covers. They are read one epoch at a
+    /// time, because the storage would notice a gap between two epochs.
     private mutating func gappy(_ question: LogReadRequest) throws(StorageError) -> [Proposal]? {
         let (ensemble, limitBytes) = (cluster.ensemble(id), cluster.historyBytes)
         return try performer?.store.withSnapshots { snapshots, volume throws(StorageError) -> [Proposal]? in
@@ -85,8 +86,16 @@ extension ReplicaServer {
                     ensemble.allowsHistorySync(logBytes: sizes.logBytes, snapshotBytes: sizes.snapshotBytes)
                 else { return nil }
             }
-            return try snapshots.history(
-                after: question.after, through: question.through, limitBytes: limitBytes, &volume)
+            let end = min(question.through, Zxid(epoch: question.after.epoch, counter: .max))
+            let part = try snapshots.history(after: question.after, through: end, limitBytes: limitBytes, &volume)
+            guard let part, part.count == 1 else { return part }
+            for epoch in stride(from: question.after.epoch + 1, through: question.through.epoch, by: 1) {
+                let first = Zxid(epoch: epoch, counter: 1)
+                guard first <= question.through else { break }
+                let next = try snapshots.history(after: first, through: first, limitBytes: limitBytes, &volume)
+                if let next, next.first?.zxid == first { return part + next }
+            }
+            return part
         }
     }
 }

@@ -134,6 +134,8 @@ STAGES = [
         *(f"{SIMULATE} --recovery --replay {seed}" for seed in (2404, 2436, 25460, 42212, 270104080918)),
         # In these runs, a member that has run alone without a cluster id returns to its leader by a snapshot.
         *(f"{SIMULATE} --operator --replay {seed} --lines 1" for seed in (986186819444, 986186819827, 986186819881)),
+        # In this run, a member that has caught up but never served leads a majority that was rolled back.
+        f"{SIMULATE} --operator --replay 235985806471 --lines 1",
         f"{SIMULATE} --operator --enumerate 2",
     ], needs=["release"]),
     Stage("planted", "gate", "the simulator finds every planted bug", [

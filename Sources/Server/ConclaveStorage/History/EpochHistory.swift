@@ -40,6 +40,15 @@ package struct EpochHistory: Equatable, Sendable {
         entries = entries.filter { $0.epoch < epoch }.suffix(Self.limit - 1) + [entry]
     }
 
+    /// Returns a leader's record up to the epoch of `last`, the last transaction that a learner has received, or `nil`
+    /// if this record reaches as far. An epoch with a transaction has had a quorum.
+    package func caughtUp(with leader: EpochHistory, through last: Zxid) -> EpochHistory? {
+        let end = leader.lastTransaction(through: max(last, .zero))
+        var received = leader
+        received.entries.removeAll { $0.epoch > end.epoch }
+        return (received.entries.last?.epoch ?? 0) > (entries.last?.epoch ?? 0) ? received : nil
+    }
+
     /// Returns the last real transaction at or before `zxid`. A zxid with counter 0 only marks the start of an epoch,
     /// so it maps to the last transaction before that epoch, if the epoch is recorded.
     package func lastTransaction(through zxid: Zxid) -> Zxid {

@@ -167,7 +167,6 @@ struct Member: Sendable {
     /// - Parameter trail: the list of recent epochs that this server will store when it begins to serve.
     mutating func adoptEpoch(_ epoch: Int64, trail: EpochHistory?) {
         history.learnOrigin(from: trail)
-        if let trail { history.caughtUp(with: trail, through: log.lastLogged) }
         recordSoleVoter(in: epoch)
         storage.add(.saveCurrentEpoch(epoch, nextHistory: trail.flatMap(history.changedRecord)))
         // The server is two syncs away from serving. A client that is turned away now could back off for longer.

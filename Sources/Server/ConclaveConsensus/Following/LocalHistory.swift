@@ -4,7 +4,7 @@ import ConclaveStorage
 /// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
 /// synchronises.
 package enum Divergence: Equatable, Sendable {
-    /// The transactions after this zxid, which are not known to be committed. Any failed leader can leave such a tail.
+    /// The transactions after this zxid, which the leader may lack. Any failed leader can leave such a tail.
     case tail(behind: Zxid)
     /// All of the learner's files. The text is for the log, and completes a sentence that begins with "this server".
     case everything(String)
@@ -86,7 +86,12 @@ package struct LocalHistory: Sendable {
         let isProposed = end.epoch == epoch && newestLog <= known
         // Without a digest, nothing proves that the leader has any other uncommitted tail.
         let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil && !isProposed
-        let certain = isUnproven ? min(shared, known) : shared
+        var certain = isUnproven ? min(shared, known) : shared
+        // Even committed transactions are in doubt if the leader does not know their epoch, because a majority that was
+        // started from old disks reuses epochs.
+        if opening.kind == .snapshot, proof == nil, let theirs = offer?.trail {
+            certain = min(certain, trail.unconfirmed(by: theirs, through: end) ?? certain)
+        }
         return certain < end ? .tail(behind: certain) : nil
     }
 }

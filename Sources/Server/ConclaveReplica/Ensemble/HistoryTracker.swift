@@ -108,12 +108,6 @@ struct HistoryTracker: Sendable {
     /// - Parameter trail: the leader's list of recent epochs; `nil` if the leader does not support cluster ids.
     mutating func learnOrigin(from trail: EpochHistory?) { record.origin = record.origin ?? trail?.origin }
 
-    /// Records the epochs of the transactions that a leader has sent, in case this server stops before it serves. It can
-    /// be elected then, and its followers need the epochs to notice that their histories differ from its own.
-    mutating func caughtUp(with trail: EpochHistory, through last: Zxid) {
-        if let next = record.trail.caughtUp(with: trail, through: last) { record.adopt(next) }
-    }
-
     /// - Parameter epoch: the epoch in which this server is the only voter; `nil` if there are other voters.
     mutating func votes(aloneIn epoch: Int64?) {
         // A member that continues alone skips epochs only in its first election.

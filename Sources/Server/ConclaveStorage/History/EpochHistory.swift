@@ -40,15 +40,6 @@ package struct EpochHistory: Equatable, Sendable {
         entries = entries.filter { $0.epoch < epoch }.suffix(Self.limit - 1) + [entry]
     }
 
-    /// Returns a leader's record up to the epoch of `last`, the last transaction that a learner has received, or `nil`
-    /// if this record reaches as far. An epoch with a transaction has had a quorum.
-    package func caughtUp(with leader: EpochHistory, through last: Zxid) -> EpochHistory? {
-        let end = leader.lastTransaction(through: max(last, .zero))
-        var received = leader
-        received.entries.removeAll { $0.epoch > end.epoch }
-        return (received.entries.last?.epoch ?? 0) > (entries.last?.epoch ?? 0) ? received : nil
-    }
-
     /// Returns the last real transaction at or before `zxid`. A zxid with counter 0 only marks the start of an epoch,
     /// so it maps to the last transaction before that epoch, if the epoch is recorded.
     package func lastTransaction(through zxid: Zxid) -> Zxid {
@@ -59,6 +50,18 @@ package struct EpochHistory: Equatable, Sendable {
     /// Otherwise returns `nil`.
     package func fork(before zxid: Zxid) -> Zxid? {
         entries.first { $0.before < zxid && zxid.epoch < $0.epoch }?.before
+    }
+
+    /// Returns the transaction after which a leader's record does not confirm this history, which ends at `last`.
+    ///
+    /// A server records an epoch when it begins to serve, so a leader can lack an epoch whose transactions it has. They
+    /// may then differ from those with the same zxids in this history.
+    ///
+    /// - Returns: `nil` if the leader has recorded the last epoch of this history, or has dropped it as too old.
+    package func unconfirmed(by leader: EpochHistory, through last: Zxid) -> Zxid? {
+        if leader.entries.count == Self.limit, last.epoch < leader.entries[0].epoch { return nil }
+        let newestFirst = entries.filter { $0.epoch <= last.epoch }.reversed()
+        return newestFirst.prefix { !leader.entries.contains($0) }.map(\.before).min()
     }
 
     /// Returns the first epoch, up to the epoch of `last`, that both records contain with different tags. Such an epoch

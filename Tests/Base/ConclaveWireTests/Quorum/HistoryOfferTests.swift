@@ -5,18 +5,21 @@ import Testing
 struct HistoryOfferTests {
     private func zxid(_ epoch: Int64, _ counter: Int64) -> Zxid { Zxid(rawValue: epoch << 32 | counter) }
 
-    @Test("A learner takes its leader's epochs only as far as it has transactions, and only if they are new to it")
-    func catchingUp() {
-        var trails = [EpochHistory()]
-        for (epoch, last) in [(1, .zero), (2, Zxid(epoch: 1, counter: 5)), (3, Zxid(epoch: 2, counter: 7))] {
-            var next = trails[epoch - 1]
-            next.begin(Int64(epoch), tag: 9, behind: last)
-            trails.append(next)
-        }
-        #expect(trails[1].caughtUp(with: trails[3], through: Zxid(epoch: 3, counter: 1)) == trails[3])
-        #expect(trails[1].caughtUp(with: trails[3], through: Zxid(epoch: 3, counter: 0)) == trails[2])
-        #expect(trails[2].caughtUp(with: trails[3], through: Zxid(epoch: 2, counter: 7)) == nil)
-        #expect(trails[0].caughtUp(with: trails[1], through: .zero) == nil)
+    @Test("A history is unconfirmed from the first of its last epochs that the leader has not recorded")
+    func unconfirmed() {
+        var leader = EpochHistory()
+        leader.begin(1, tag: 7, behind: .zero)
+        var own = leader
+        own.begin(2, tag: 8, behind: zxid(1, 5))
+        own.begin(3, tag: 9, behind: zxid(2, 4))
+        var informed = own
+        informed.begin(4, tag: 10, behind: zxid(3, 700))
+        leader.begin(4, tag: 10, behind: zxid(3, 700))
+        #expect(own.unconfirmed(by: leader, through: zxid(3, 20)) == zxid(1, 5))
+        #expect(own.unconfirmed(by: leader, through: zxid(1, 5)) == nil)
+        #expect(own.unconfirmed(by: informed, through: zxid(3, 20)) == nil)
+        for epoch in 5..<5 + Int64(Limits.epochHistory.value) { informed.begin(epoch, tag: 1, behind: zxid(3, 700)) }
+        #expect(own.unconfirmed(by: informed, through: zxid(3, 20)) == nil)
     }
 
     @Test("An epoch history finds the fork before a zxid that it lacks, and an epoch whose tags conflict")

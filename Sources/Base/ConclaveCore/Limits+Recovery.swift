@@ -19,7 +19,7 @@ extension Limits {
 
     package static let keptLogTails = Limit(
         "truncated ends of logs in `conclave.replaced`", 16, .items, beyond: "The oldest is deleted.",
-        reason: "Each failover can leave one. Their transactions were not known to be committed.")
+        reason: "Each failover can leave one. Writes that a leader has provably lost are kept separately.")
 
     package static let epochHistory = Limit(
         "epochs whose beginning a server remembers", 64, .items,

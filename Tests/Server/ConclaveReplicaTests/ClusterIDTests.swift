@@ -146,6 +146,39 @@ struct ClusterIDTests {
         #expect(ring.hasSaid(3, hasNewEpoch ? "diverged from its leader in epoch 2" : "which its leader lacks"))
     }
 
+    @Test(
+        "A follower keeps its writes when a majority on old disks has no record of the epoch that it began",
+        arguments: [false, true], [false, true])
+    func unrecordedEpoch(hasNewEpoch: Bool, sendsSnapshot: Bool) throws {
+        // A digest would reveal the divergence in a DIFF, so those cases run without digests.
+        var ring = try ReplicaRing(
+            3, apart: false, configure: { $0.digestEnabled = sendsSnapshot },
+            ensemble: { if sendsSnapshot { ($0.commitLogCount, $0.snapshotSizeFactor) = (2, -1) } })
+        ring.advance(milliseconds: 1_000)
+        try ring.write(1...4)
+        let old = [ring.disk(1), ring.disk(2)]
+        let oldRecords = try old.map { try #require($0.contents(of: Self.record)) }
+        if hasNewEpoch { try ring.restart { _, _ in } }
+        ring.advance(milliseconds: 2_000)
+        try ring.write(5...6)
+        ring.advance(milliseconds: 3_000)
+        for id in ring.ids { ring.cut(id) }
+        for id: ServerID in [1, 2] { try ring.crash(id) { $0 = old[Int(id.rawValue) - 1].afterCleanEnd() } }
+        for id: ServerID in [1, 2] { ring.heal(id) }
+        ring.advance(milliseconds: 3_000)
+        try ring.write(7...20)
+        // A server has such files if it has caught up, and has stopped before it served.
+        for id: ServerID in [1, 2] { ring.cut(id) }
+        for id: ServerID in [1, 2] { try ring.crash(id) { $0.put(oldRecords[Int(id.rawValue) - 1], at: Self.record) } }
+        for id: ServerID in [1, 2] { ring.heal(id) }
+        ring.advance(milliseconds: 3_000)
+        ring.heal()
+        ring.advance(milliseconds: 5_000)
+        #expect(ring.allServe(7...20) && !ring.shows(6, at: 3))
+        #expect(keeps(ring.disk(3), 6, in: FileName.replaced))
+        #expect(ring.hasSaid(3, hasNewEpoch || sendsSnapshot ? "the leader cannot confirm" : "which its leader lacks"))
+    }
+
     @Test("A follower that is merely far behind gets a snapshot and sets no files aside")
     func farBehind() throws {
         var ring = try ReplicaRing(3, apart: false, ensemble: { ($0.commitLogCount, $0.snapshotSizeFactor) = (2, -1) })

@@ -107,9 +107,11 @@ struct ReplicaRing {
         storage.preallocateBytes = 4_096
         var plan = StartPlan(member: .init(options.myID, of: configuration), at: moment.wall)
         plan.createsDatabase = storage.autoCreate
+        var tree = TreeOptions()
+        tree.digestEnabled = serverOptions.digestEnabled
         var opener = DataOpener(
             plan, StoppedDirectory(disk: disk, dataDirectory: "/data", logDirectory: "/data", options: storage),
-            loader: TreeLoader(options: TreeOptions(), keepingRecent: (100, .max)), seed: storage.seed)
+            loader: TreeLoader(options: tree, keepingRecent: (100, .max)), seed: storage.seed)
         let opened = try opener.open()
         let (store, found) = (opened.store, opened.found)
         var loader = opened.loader

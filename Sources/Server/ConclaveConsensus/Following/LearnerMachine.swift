@@ -409,7 +409,7 @@ package struct LearnerMachine: Sendable {
     }
 
     /// Ensures that local transactions which the opening packet would discard are preserved in files.
-    /// - Returns: whether to proceed with the packet. If all files must be set aside, only a snapshot will do.
+    /// - Returns: whether to proceed with the packet. If more than a tail is in doubt, only a snapshot will do.
     private mutating func preservesLocalHistory(from opening: QuorumPacket) -> Bool {
         offer = HistoryOffer(opening.data)
         guard hasSameClusterID(offer?.claim) else { return false }
@@ -425,7 +425,8 @@ package struct LearnerMachine: Sendable {
             return true
         }
         actions.append(.keep(divergence))
-        guard case .everything = divergence, opening.kind != .snapshot else { return true }
+        if case .tail = divergence { return true }
+        guard opening.kind != .snapshot else { return true }
         phase = .ended
         actions.append(.startOver(wantsSnapshotIn: epoch))
         return false

@@ -4,8 +4,10 @@ import ConclaveStorage
 /// The part of a learner's history that the leader lacks, and that must be preserved in files when the learner
 /// synchronises.
 package enum Divergence: Equatable, Sendable {
-    /// The transactions after this zxid, which the leader may lack. Any failed leader can leave such a tail.
+    /// The transactions after this zxid, which are not known to be committed. Any failed leader can leave such a tail.
     case tail(behind: Zxid)
+    /// The transactions after this zxid, which may be committed. Nothing shows whether the leader has the same ones.
+    case unconfirmed(behind: Zxid)
     /// All of the learner's files. The text is for the log, and completes a sentence that begins with "this server".
     case everything(String)
 
@@ -68,7 +70,11 @@ package struct LocalHistory: Sendable {
         if let theirs = offer?.trail, let twin = trail.conflictingEpoch(in: theirs, through: end) {
             return .everything("has diverged from its leader in epoch \(twin)")
         }
-        guard opening.kind != .diff else { return nil }
+        // Even committed transactions are in doubt if the leader does not know their epoch, because a majority that was
+        // started from old disks reuses epochs. After a DIFF or TRUNC, the next digest reveals such a difference.
+        let isChecked = digest != nil && (proof != nil || opening.kind != .snapshot)
+        let doubted = isChecked ? nil : offer.flatMap { trail.unconfirmed(by: $0.trail, through: end) }
+        guard opening.kind != .diff else { return doubted.map(Divergence.unconfirmed) }
         let fork = offer?.shared ?? offer?.trail.fork(before: end)
         let shared = min(opening.zxid, fork ?? opening.zxid)
         let known = wasAlone ? end : min(committed, end)
@@ -86,12 +92,8 @@ package struct LocalHistory: Sendable {
         let isProposed = end.epoch == epoch && newestLog <= known
         // Without a digest, nothing proves that the leader has any other uncommitted tail.
         let isUnproven = opening.kind == .snapshot && proof == nil && claim.settledID != nil && !isProposed
-        var certain = isUnproven ? min(shared, known) : shared
-        // Even committed transactions are in doubt if the leader does not know their epoch, because a majority that was
-        // started from old disks reuses epochs.
-        if opening.kind == .snapshot, proof == nil, let theirs = offer?.trail {
-            certain = min(certain, trail.unconfirmed(by: theirs, through: end) ?? certain)
-        }
+        let certain = isUnproven ? min(shared, known) : shared
+        if let doubted, doubted < certain { return .unconfirmed(behind: doubted) }
         return certain < end ? .tail(behind: certain) : nil
     }
 }

@@ -186,6 +186,12 @@ struct HistoryTracker: Sendable {
         case .tail(let zxid):
             divergence = found.merged(with: divergence)
             return ServerEvent(.info, "keeping the truncated transactions after \(zxid) in \(stored.keptIn)")
+        case .unconfirmed(let zxid):
+            divergence = Divergence.tail(behind: zxid).merged(with: divergence)
+            let text =
+                "the leader cannot confirm the transactions after \(zxid); this server keeps a copy of them in "
+                + "\(stored.keptIn), because they may be lost if servers have started from old disks"
+            return ServerEvent(.warning, text)
         case .everything(let reason):
             divergence = found
             return ServerEvent(
@@ -198,7 +204,7 @@ struct HistoryTracker: Sendable {
     /// The data that storage must preserve when it installs the leader's snapshot.
     var keeping: PreservedHistory? {
         switch divergence {
-        case .tail(let zxid): .tail(behind: zxid)
+        case .tail(let zxid), .unconfirmed(let zxid): .tail(behind: zxid)
         case .everything: .everything
         case nil: nil
         }

@@ -55,13 +55,18 @@ package struct EpochHistory: Equatable, Sendable {
     /// Returns the transaction after which a leader's record does not confirm this history, which ends at `last`.
     ///
     /// A server records an epoch when it begins to serve, so a leader can lack an epoch whose transactions it has. They
-    /// may then differ from those with the same zxids in this history.
+    /// may then differ from those with the same zxids in this history. If the leader lacks the epoch after this
+    /// history's last one, it cannot tell how much of that last epoch it has.
     ///
-    /// - Returns: `nil` if the leader has recorded the last epoch of this history, or has dropped it as too old.
+    /// - Returns: `nil` if the leader has recorded the last epoch of this history and where it ended, or has dropped it
+    ///   as too old.
     package func unconfirmed(by leader: EpochHistory, through last: Zxid) -> Zxid? {
         if leader.entries.count == Self.limit, last.epoch < leader.entries[0].epoch { return nil }
+        let next = leader.entries.first { $0.epoch > last.epoch }
+        let isEndKnown = next.map { $0.before.epoch <= last.epoch } ?? true
+        let confirmed = leader.entries.filter { isEndKnown || $0.epoch != last.epoch }
         let newestFirst = entries.filter { $0.epoch <= last.epoch }.reversed()
-        return newestFirst.prefix { !leader.entries.contains($0) }.map(\.before).min()
+        return newestFirst.prefix { !confirmed.contains($0) }.map(\.before).min()
     }
 
     /// Returns the first epoch, up to the epoch of `last`, that both records contain with different tags. Such an epoch

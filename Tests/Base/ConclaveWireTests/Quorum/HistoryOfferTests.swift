@@ -16,7 +16,9 @@ struct HistoryOfferTests {
         informed.begin(4, tag: 10, behind: zxid(3, 700))
         leader.begin(4, tag: 10, behind: zxid(3, 700))
         #expect(own.unconfirmed(by: leader, through: zxid(3, 20)) == zxid(1, 5))
-        #expect(own.unconfirmed(by: leader, through: zxid(1, 5)) == nil)
+        // The leader's record does not say where epoch 1 has ended.
+        #expect(own.unconfirmed(by: leader, through: zxid(1, 5)) == .zero)
+        #expect(own.unconfirmed(by: informed, through: zxid(1, 5)) == nil)
         #expect(own.unconfirmed(by: informed, through: zxid(3, 20)) == nil)
         for epoch in 5..<5 + Int64(Limits.epochHistory.value) { informed.begin(epoch, tag: 1, behind: zxid(3, 700)) }
         #expect(own.unconfirmed(by: informed, through: zxid(3, 20)) == nil)

@@ -197,10 +197,20 @@ package struct MemberFiles<D: Disk> {
         (try? CommittedMark.write(zxid, in: directory.logs, &volume)) == true
     }
 
-    /// Resets the epoch boundaries and the committed mark, after all snapshots and logs have been moved away.
+    /// Resets the epochs, their boundaries and the committed mark, after all snapshots and logs have been moved away.
     mutating func forgetHistory(_ volume: inout Volume<D>) throws(StorageError) {
         try record(syncs: true, &volume) { $0.epochBoundaries = EpochBoundaries() }
         try CommittedMark.write(.zero, in: directory.logs, &volume)
+        try forgetEpochs(&volume)
+    }
+
+    /// Durably empties the list of recent epochs before a diverged history is replaced. After a crash, the list would
+    /// otherwise vouch for transactions that this server no longer has.
+    mutating func forgetEpochs(_ volume: inout Volume<D>) throws(StorageError) {
+        guard var record = try HistoryRecord.read(in: directory.snapshots, &volume) else { return }
+        record.trail = EpochHistory()
+        _ = try save(record, &volume)
+        try volume.synchronizeDirectory(directory.snapshots)
     }
 
     // MARK: Healing stage

@@ -197,6 +197,9 @@ package struct Store<D: Disk> {
             switch keeping {
             case .everything: try keepEverything()
             case .tail(let zxid): try keepTail(behind: min(zxid, snapshot.zxid))
+            case .epochs(let zxid):
+                try keepTail(behind: min(zxid, snapshot.zxid))
+                try parts.member.forgetEpochs(&parts.volume)
             case nil: if lastZxid.counter != 0 { try keepTail(behind: snapshot.zxid) }
             }
             try parts.snapshots.publish(snapshot, &parts.volume)

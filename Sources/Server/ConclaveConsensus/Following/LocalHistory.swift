@@ -15,6 +15,9 @@ package enum Divergence: Equatable, Sendable {
     package func merged(with other: Divergence?) -> Divergence {
         switch (self, other) {
         case (.tail(let one), .tail(let another)?): .tail(behind: min(one, another))
+        case (.unconfirmed(let one), .tail(let another)?), (.tail(let one), .unconfirmed(let another)?),
+            (.unconfirmed(let one), .unconfirmed(let another)?):
+            .unconfirmed(behind: min(one, another))
         case (_, .everything(let reason)?): .everything(reason)
         default: self
         }

@@ -187,7 +187,7 @@ struct HistoryTracker: Sendable {
             divergence = found.merged(with: divergence)
             return ServerEvent(.info, "keeping the truncated transactions after \(zxid) in \(stored.keptIn)")
         case .unconfirmed(let zxid):
-            divergence = Divergence.tail(behind: zxid).merged(with: divergence)
+            divergence = found.merged(with: divergence)
             let text =
                 "the leader cannot confirm the transactions after \(zxid); this server keeps a copy of them in "
                 + "\(stored.keptIn), because they may be lost if servers have started from old disks"
@@ -204,7 +204,8 @@ struct HistoryTracker: Sendable {
     /// The data that storage must preserve when it installs the leader's snapshot.
     var keeping: PreservedHistory? {
         switch divergence {
-        case .tail(let zxid), .unconfirmed(let zxid): .tail(behind: zxid)
+        case .tail(let zxid): .tail(behind: zxid)
+        case .unconfirmed(let zxid): .epochs(behind: zxid)
         case .everything: .everything
         case nil: nil
         }
@@ -215,6 +216,7 @@ struct HistoryTracker: Sendable {
     /// - Returns: whether this repaired a corrupt or diverged tree.
     mutating func replaced(by leader: ServerID?, knowsIDs: Bool) -> Bool {
         defer { (divergence, isTreeCorrupt) = (nil, false) }
+        if case .unconfirmed = divergence { record.trail = EpochHistory() }
         guard keeping == .everything else { return isTreeCorrupt }
         (donor, committed, noted, record.trail, record.origin) = (leader, .zero, .zero, EpochHistory(), nil)
         if !knowsIDs { (record.claim, record.ancestors, record.fork) = (.unnamed, [], nil) }

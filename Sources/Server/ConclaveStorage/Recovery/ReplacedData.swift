@@ -3,6 +3,8 @@ import ConclaveCore
 /// The part of the local history that is preserved on disk when the leader's history replaces it.
 package enum PreservedHistory: Equatable, Sendable {
     case tail(behind: Zxid)
+    /// A tail of whole epochs, which may differ from the leader's epochs with the same numbers.
+    case epochs(behind: Zxid)
     case everything
 }
 

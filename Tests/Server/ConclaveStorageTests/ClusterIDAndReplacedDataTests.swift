@@ -106,6 +106,27 @@ import Testing
         #expect(try History.recover(disk).recovered.lastZxid.rawValue == 25)
     }
 
+    @Test(
+        "No crash leaves the epochs of a diverged history beside the snapshot that replaces it",
+        arguments: [PreservedHistory.everything, .epochs(behind: .zero)])
+    func divergedEpochs(_ keeping: PreservedHistory) throws {
+        var (store, _, _) = try History.recover(try History.threeFiles())
+        var record = HistoryRecord(.unnamed, .ensemble)
+        record.trail.begin(1, tag: 7, behind: .zero)
+        try store.save(record)
+        let path = History.versionFolder + "/" + FileName.history
+        let diverged = try #require(store.disk.contents(of: path))
+        let zxid = Zxid(rawValue: 40)
+        try store.beginSnapshot(zxid: zxid)
+        try store.writeSnapshot(History.snapshotBody(through: zxid))
+        store.disk.capturesCrashes = true
+        try store.installSnapshot(digest: nil, keeping: keeping)
+        let replaced = (store.disk.captures + [store.disk]).enumerated()
+            .flatMap { index, moment in Survival.allCases.map { moment.afterCrash($0, seed: UInt64(index)) } }
+            .filter { $0.contents(of: History.versionFolder + "/" + FileName.snapshot(zxid)) != nil }
+        #expect(!replaced.isEmpty && replaced.allSatisfy { $0.contents(of: path) != diverged })
+    }
+
     @Test("A snapshot that replaces all files keeps them in a usable copy, and no crash on the way loses one")
     func everything() throws {
         var (store, _, _) = try History.recover(try History.threeFiles())

@@ -165,7 +165,8 @@ extension SharedConfiguration {
         }
         return try await deadline.limit {
             (expiry: Expiry) async throws(ZooKeeperError) -> [SharedConfiguration.Acknowledgement] in
-            for try await _ in cache.changes {
+            // The opaque type of `cache.changes` would fail an assertion in the optimiser of Swift 6.2.
+            for try await _ in cache.core.changes {
                 let answers = answers()
                 if answers.count >= count { return answers }
             }

@@ -57,18 +57,20 @@ struct DeadLetterTests {
             let queue = DistributedQueue<QueuedJob>(client, at: live.path, deliveries: 3)
             let total = 20
             for number in 0..<total { try await queue.put(QueuedJob(number: number)) }
-            let (tries, done) = (Shared(0), Shared<Set<Int>>([]))
+            let (firstCall, done) = (Shared<Instant?>(nil), Shared<Set<Int>>([]))
             let isDone = OneShot<Void>()
             let consumer = startTask {
                 try await queue.consume(
-                    concurrency: 2, pauses: .init(first: .milliseconds(40), longest: .milliseconds(400))
+                    concurrency: 2, pauses: .init(first: .milliseconds(100), longest: .milliseconds(400))
                 ) { delivery in
-                    let number = tries.change { tries in
-                        tries += 1
-                        return tries
+                    let now = client.runtime.now
+                    let elapsed = firstCall.change { first in
+                        first = first ?? now
+                        return now.duration(since: first ?? now)
                     }
-                    // Away for the first eight.
-                    guard number > 8 else { throw InvalidConfiguration("the database is away") }
+                    // The outage is shorter than an item's two pauses, so it ends before the last delivery on any
+                    // machine.
+                    guard elapsed > .milliseconds(450) else { throw InvalidConfiguration("the database is away") }
                     if done.change({
                         $0.insert(delivery.item.number); return $0.count
                     }) == total {
